@@ -3,7 +3,7 @@
 #   docker build --tag quilt-swarm --file bootstrap/Dockerfile .
 #   docker run --rm --init --network host --user "$(id -u):$(id -g)" --volume "$PWD:/work" quilt-swarm run first.yaml
 #
-# With --user, the run folders belong to you and not to root. bootstrap/LAUNCH.md has the options for `launch`.
+# With --user, the run folders belong to you and not to root. docs/cloud.md has the options for `launch`.
 
 FROM node:24-bookworm-slim AS build
 WORKDIR /source

@@ -3,7 +3,7 @@
 // message with the ticket. The receiver is written in Python, like spread.py, because Node arrives with the program.
 // Afterward the instance serves the program to the load instances (mirror-main.ts).
 
-import { shellJoin } from '../node/base/shell-words.ts';
+import { shellJoin } from '../node/base/shell-quote.ts';
 
 /** Files in the instance's folder. */
 export const COMMITTEE_FILES = { key: 'upload.key', program: 'bundle.tar.gz', start: 'start', announce: 'announce' } as const;

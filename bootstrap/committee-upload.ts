@@ -7,7 +7,7 @@ import { createReadStream } from 'node:fs';
 import { request } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
 import { COMMITTEE_FILES } from './committee-boot.ts';
-import type { ProgramBundle } from './program-bundle.ts';
+import type { ProgramBundle } from './bundle/program-bundle.ts';
 
 /** The data that an instance needs to join, which is known only after the whole committee has been created. */
 export interface StartMessage {

@@ -3,7 +3,7 @@
 // rebooted instance also shuts down, because `runcmd` starts the node only once and the instance would be billed for
 // nothing.
 
-import { shellJoin } from '../node/base/shell-words.ts';
+import { shellJoin } from '../node/base/shell-quote.ts';
 
 /** The instance's working folder. /opt is on disk even where /tmp and /run are small tmpfs mounts. */
 export const BOOT_FOLDER = '/opt/quilt-swarm';

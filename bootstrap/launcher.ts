@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { isProcessAlive, startTicksOf } from '../node/programs/process-facts.ts';
+import { isProcessAlive, startTicksOf } from '../node/base/programs/process-status.ts';
 
 /** The scope within which a PID is meaningful. */
 export interface HostIdentity {

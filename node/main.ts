@@ -6,13 +6,13 @@ import manifest from '../package.json' with { type: 'json' };
 import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, flushed } from './adapters/terminal.ts';
 import { EXIT } from './base/errors.ts';
-import { usageErrorWriter } from './commands/parts/finish.ts';
-import { beginsWithAddress, SCHEMES_HINT } from './commands/parts/scenario-argument.ts';
-import { type CommandEntry, commandTable as others } from './commands/parts/verbs.ts';
+import { usageErrorWriter } from './app/finish.ts';
+import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
+import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {
   ...others,
-  completion: { about: 'print a shell completion script', load: () => import('./commands/completion.ts') },
+  completion: { about: 'print a shell completion script', load: () => import('./cli/commands/completion.ts') },
 };
 
 const EXAMPLES = `

@@ -6,9 +6,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { importCycles } from './support/tidy-circles.ts';
-import { checkFile, checkLockfile, checkTopLevel, format, longFiles, type SourceFile } from './support/tidy-rules.ts';
-import { importsOf, maskSource } from './support/tidy-source.ts';
+import { importCycles } from './support/tidy/cycles.ts';
+import { checkFile, checkLockfile, checkTopLevel, format, longFiles, type SourceFile } from './support/tidy/rules.ts';
+import { importsOf, maskSource } from './support/tidy/source.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 /** Made by running things, not part of the repository (.gitignore). */

@@ -13,7 +13,7 @@ import { LongestFirst } from './support/longest-first.ts';
 const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 
 /** Tests whose timing assertions need an otherwise idle machine: a full run, and a viewer on a slow link. */
-const alone = ['test/integration/run.test.ts', 'test/integration/hls-oracle.test.ts'];
+const alone = ['test/integration/run.test.ts', 'test/integration/web/hls-oracle.test.ts'];
 
 /** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
 const long = ['test/long/*.test.ts'];

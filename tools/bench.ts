@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { err, out } from '../node/adapters/terminal.ts';
 import { EXIT } from '../node/base/errors.ts';
-import { type BenchModule, describeMachine, resultLine } from './bench-kit.ts';
+import { type BenchModule, describeMachine, resultLine } from './bench-helpers.ts';
 
 const folderUrl = new URL('bench/', import.meta.url);
 /**

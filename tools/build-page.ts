@@ -1,4 +1,4 @@
-// Builds the console's web page (tools/console/page) with Vite. `npm run build` runs it with the bundles, and
+// Builds the console's web page (node/console/page) with Vite. `npm run build` runs it with the bundles, and
 // `quilt-swarm console` runs it on demand when started from the sources. The built page loads no external resources.
 
 import { existsSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'vite';
 
-const configPath = fileURLToPath(new URL('./console/vite.config.ts', import.meta.url));
+const configPath = fileURLToPath(new URL('../node/console/vite.config.ts', import.meta.url));
 
 export async function buildPage(outFolder: string): Promise<void> {
   // Vite would resolve a relative folder against the page's root.

@@ -12,9 +12,9 @@ import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
 import { wallNowMs } from '../node/adapters/clock.ts';
 import { out } from '../node/adapters/terminal.ts';
-import { cloudFiles } from '../node/runtime/cloud-registry.ts';
-import { endpointTypeNames } from '../node/runtime/registry.ts';
-import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/runtime/registry-scan.ts';
+import { cloudFiles } from '../bootstrap/cloud-registry.ts';
+import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
+import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const { values: options } = parseArgs({
@@ -26,15 +26,15 @@ const cloudBundle = (file: string): string => `clouds/${file.replace(/(\/index)?
 /** Other rarely used modules are also separate: most runs use no S3 bucket, and only one command serves the target. */
 const lazyEntries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
-  ['tools/target/target.ts', 'target.mjs'],
+  ['node/target/target.ts', 'target.mjs'],
   ['node/endpoints/webrtc/signalling/livekit/protocol.ts', 'livekit.mjs'],
 ];
 const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/main.ts', 'scout.mjs'],
-  ['node/worker/worker.ts', 'worker.mjs'],
-  ['node/commands/parts/watchdog-main.ts', 'watchdog.mjs'],
-  ['node/commands/parts/statistics-main.ts', 'statistics.mjs'],
-  ['node/commands/parts/mirror-main.ts', 'mirror.mjs'],
+  ['node/runtime/worker/worker.ts', 'worker.mjs'],
+  ['node/app/faults/watchdog-main.ts', 'watchdog.mjs'],
+  ['node/app/statistics-main.ts', 'statistics.mjs'],
+  ['node/app/launch/mirror-main.ts', 'mirror.mjs'],
   ...lazyEntries,
   ...filesOf('clouds').map((file) => [`bootstrap/clouds/${file}`, cloudBundle(file)] as const),
   // Last, because node/quilt-swarm.mjs takes this file to mean that dist/ is complete.
@@ -144,7 +144,7 @@ const koffiLoader = ['package.json', 'LICENSE.txt', 'index.cjs', 'src/koffi/inde
 
 /**
  * Copies the native addons. The store addon looks for `prebuilds/` next to the code that loads it, which is the bundle.
- * koffi is loaded as a package because it is optional (udp-linux-calls.ts); without it, media is sent one packet per
+ * koffi is loaded as a package because it is optional (linux-calls.ts); without it, media is sent one packet per
  * system call. Its addon is 2 MB per platform, so dist/ holds only the installed one, and `npm pack` leaves it to npm
  * (package.json: files, optionalDependencies).
  */
@@ -192,7 +192,7 @@ mkdirSync(distPath, { recursive: true });
 copyAddons();
 copyOnDemandPackages();
 copySolver();
-// Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle-server.ts).
+// Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle/server.ts).
 cpSync(join(rootPath, 'bootstrap', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {
   const { buildPage } = await import('./build-page.ts');

@@ -35,7 +35,7 @@ interface Step {
 }
 
 const types: Step = { name: 'types', command: binary('tsc'), args: ['-p', 'tsconfig.json'] };
-const pageTypes: Step = { name: 'console page types', command: binary('tsc'), args: ['-p', 'tools/console/page'] };
+const pageTypes: Step = { name: 'console page types', command: binary('tsc'), args: ['-p', 'node/console/page'] };
 const lint: Step = { name: 'lint', command: binary('biome'), args: ['check', '--config-path=.', '--error-on-warnings', '.'] };
 const doctor: Step = {
   name: 'doctor',

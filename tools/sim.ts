@@ -6,8 +6,8 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { EXIT } from '../node/base/errors.ts';
-import { drawSpec } from './sim/draw.ts';
-import { runSeeds } from './sim/many.ts';
+import { drawSpec } from './sim/generate/draw-spec.ts';
+import { runSeeds } from './sim/run-seeds.ts';
 import { runSeed } from './sim/run-seed.ts';
 import { describeFailure, describeSummary } from './sim/summary.ts';
 

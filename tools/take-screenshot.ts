@@ -10,8 +10,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
 import { out } from '../node/adapters/terminal.ts';
-import { chromiumProgram, findExecutable } from '../node/commands/parts/doctor-parts.ts';
-import { startTarget } from './target/target.ts';
+import { chromiumProgram, findExecutable } from '../node/app/doctor/checks.ts';
+import { startTarget } from '../node/target/target.ts';
 
 const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url));
 const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));

@@ -14,7 +14,7 @@ import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
-import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../wire/ed25519.ts';
+import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../base/binary/ed25519.ts';
 
 export interface Identity {
   /** PeerId of the public key. For an operator key, it only serves as a readable name. */

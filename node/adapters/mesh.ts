@@ -35,7 +35,7 @@ import {
   type MeshLimits,
   REQUEST_PROTOCOLS,
 } from './mesh/types.ts';
-import { type ConnectionMonitor, createConnectionMonitor } from './mesh/watch.ts';
+import { type ConnectionMonitor, createConnectionMonitor } from './mesh/connection-monitor.ts';
 
 export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
 

@@ -3,7 +3,7 @@
 // response that is not S3 XML indicates a wrong endpoint rather than a broken store: this is the most common
 // misconfiguration, and the SDK reports it as a syntax error.
 
-import { type StoreCause, type StoreProblem, storeFailure } from '../artifacts/store.ts';
+import { type StoreCause, type StoreProblem, storeFailure } from '../results/artifacts/store.ts';
 
 /** The inspected fields of an SDK exception. All are optional, because any value can be thrown. */
 interface SdkError {

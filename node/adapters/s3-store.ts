@@ -14,10 +14,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, S3Client } from '@aws-sdk/client-s3';
-import { validateKey } from '../artifacts/address.ts';
-import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../artifacts/files.ts';
-import { type Pacer, pacedChunks } from '../artifacts/pacer.ts';
-import { partBytesFor, type UploadRequest } from '../artifacts/resume.ts';
+import { validateKey } from '../results/artifacts/address.ts';
+import { type HashedFile, hashFile, localFileProblem, receiveFile } from '../results/artifacts/files.ts';
+import { type Pacer, pacedChunks } from '../results/artifacts/pacer.ts';
+import { partBytesFor, type UploadRequest } from '../results/artifacts/resume.ts';
 import {
   type ArtifactInfo,
   type ArtifactPage,
@@ -28,7 +28,7 @@ import {
   type StoreResult,
   storeFailure,
   storeOk,
-} from '../artifacts/store.ts';
+} from '../results/artifacts/store.ts';
 import { type S3ProblemContext, s3HintFor, s3ProblemOf } from './s3-problems.ts';
 import { HASH_METADATA, uploadFile, uploadStatePath } from './s3-upload.ts';
 

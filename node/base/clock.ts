@@ -1,4 +1,4 @@
-// The clock interface that is injected into code that waits: the worker's timer heap in a run (worker/timers.ts), and a
+// The clock interface that is injected into code that waits: the worker's timer heap in a run (runtime/worker/timers.ts), and a
 // manual clock in tests. Deadlines are absolute times, so delays do not accumulate.
 
 /** A scheduled callback. */

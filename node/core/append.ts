@@ -9,7 +9,7 @@ import { coordinatorsIn } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
 import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
-import { noteProgress } from './sync.ts';
+import { noteProgress } from './anti-entropy.ts';
 
 /**
  * Waiting one anti-entropy round for these kinds would delay the whole swarm. All others spread in batches, which keeps

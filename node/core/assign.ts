@@ -3,7 +3,7 @@
 // are placed first, each on an idle node if there is one, and otherwise on the node whose utilization stays lowest.
 // Placing S shards on N nodes costs O(S log N), and a lost node moves only its own shards.
 
-import { canonicalJson } from '../base/canonical.ts';
+import { canonicalJson } from '../base/canonical-json.ts';
 import { createHeap, type Heap } from '../base/heap.ts';
 import type { Plan, Shard, ShardId } from '../plan/plan-types.ts';
 import type { Capabilities, NodeId, RosterMember } from './messages.ts';

@@ -8,7 +8,7 @@ import type { Effects } from './events.ts';
 import { departedNodes, resign } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { NodeId } from './messages.ts';
-import { meetingsOf, stopShards } from './owned.ts';
+import { meetingsOf, stopShards } from './owned-shards.ts';
 import { type NodeState, operatorCommandsOf } from './state.ts';
 
 const isBusy = ({ owner, hasActiveFault }: NodeState): boolean =>

@@ -7,7 +7,7 @@ import type { NumberSet } from '../base/number-set.ts';
 import type { MeetingFacts, Plan, ScaleCommand } from '../plan/plan-types.ts';
 import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedCommand, WindowFrame } from './messages.ts';
 
-/** Summary of the windows in this node's replica (delivery/replica.ts). The windows themselves never pass through the core. */
+/** Summary of the windows in this node's replica (core/delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {
   /** For each node whose windows changed, the numbers of all its valid windows. */
   readonly held: ReadonlyMap<NodeId, NumberSet>;

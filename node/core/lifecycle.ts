@@ -16,10 +16,10 @@ import { applicants, formingObstacle } from './forming.ts';
 import { declareDown, isActingLeader, isResponsive, noteAdmitted } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import { type EndReason, type NodeId, type Phase, RELEASED_SHARDS } from './messages.ts';
-import { lastOwnershipDecision } from './owned.ts';
+import { lastOwnershipDecision } from './owned-shards.ts';
 import { measureStartLeadMs } from './start-lead.ts';
 import { firstManifest, type LeaderState, type NodeState, operatorCommandsOf, swarmNow } from './state.ts';
-import { finalMissingWindows, noteDepartures } from './windows.ts';
+import { finalMissingWindows, noteDepartures } from './window-tracking.ts';
 
 /** A review examines every node, so a large swarm is reviewed less often. Decisions wait for the next review. */
 const REVIEW_MS = { small: 20, large: 200 } as const;

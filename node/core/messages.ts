@@ -1,4 +1,4 @@
-// Defines the swarm protocol's data types: log entries, gossip messages and direct messages. node/wire encodes them,
+// Defines the swarm protocol's data types: log entries, gossip messages and direct messages. node/protocols encodes them,
 // node/adapters transports them, and the core validates them. Fields named swarmMs are in swarm time; other times are
 // on the sender's clock and are only echoed back to it. Any change here changes the wire format and requires a new
 // WIRE_VERSION.
@@ -15,7 +15,7 @@ export type EntryHash = string;
 
 /**
  * A node's role in the run. Load nodes claim shards. Witnesses (seeds) vote but claim no shards. Scouts run inside the
- * system under test and produce windows, but neither claim shards nor vote. See wire/node-role.ts for the encoding.
+ * system under test and produce windows, but neither claim shards nor vote. See core/codec/node-role.ts for the encoding.
  */
 export type NodeRole = 'load' | 'witness' | 'scout';
 

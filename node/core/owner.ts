@@ -12,7 +12,7 @@ import { claimKey, refKey } from './facts.ts';
 import { hasCoordinatorContact } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
 import type { Claim, DecisionRef } from './messages.ts';
-import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned.ts';
+import { isAssignedToSelf, lastOwnershipDecision, meetingsOf, stopShards } from './owned-shards.ts';
 import { type NodeState, type OwnedShard, operatorCommandsOf } from './state.ts';
 
 /** A first start that is later than this counts as a restart, so its endpoints go through the ramp limiter instead of starting together. */

@@ -57,7 +57,7 @@ export interface ReportedState {
   readonly moved: Map<ShardId, { readonly from: NodeId; readonly atMs: number }>;
 }
 
-/** sync.ts: anti-entropy state for one peer. */
+/** anti-entropy.ts: anti-entropy state for one peer. */
 export interface PeerSync {
   /** The highest seq by author that the peer is known to hold. Kept only while it exceeds what this node holds. */
   readonly known: Map<NodeId, number>;
@@ -211,7 +211,7 @@ export interface OwnerState {
   isLeaseExpired: boolean;
 }
 
-/** windows.ts: the state that window delivery (node/delivery) has reported. */
+/** window-tracking.ts: the state that window delivery (node/core/delivery) has reported. */
 export interface WindowsState {
   /** The valid windows on this node, by author. */
   readonly held: Map<NodeId, NumberSet>;

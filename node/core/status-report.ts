@@ -11,7 +11,7 @@ import { refKey } from './facts.ts';
 import { isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
-import { requestFromAuthor } from './sync.ts';
+import { requestFromAuthor } from './anti-entropy.ts';
 
 /** A grant is passed to the workers only if it advanced by this much, so about once per heartbeat instead of once per event. */
 const GRANT_STEP_MS = 400;

@@ -5,11 +5,11 @@
 
 import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
-import type { PeerContext } from '../goblin/types.ts';
+import type { PeerContext } from '../core/fault-injection.ts';
 import type { Labels } from '../plan/fault-types.ts';
-import type { ClientFault } from '../plan/trouble.ts';
-import type { ScoutFile } from '../scout/allow-file.ts';
-import type { FoundProcess, ProcessFinder } from '../scout/processes.ts';
+import type { ClientFault } from '../plan/client-fault.ts';
+import type { ScoutFile } from './scout/scout-file.ts';
+import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
 
 interface FaultTypeBase<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */

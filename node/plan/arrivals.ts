@@ -5,7 +5,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import { hashInts, mix32 } from '../base/rng.ts';
-import type { DurationDistribution } from './option-shapes.ts';
+import type { DurationDistribution } from './option-schemas.ts';
 import type { LoadSegment } from './scenario-types.ts';
 
 /** Mixes one integer into a key. The same step as hashInts but without rest arguments, because a large plan makes millions of draws. */

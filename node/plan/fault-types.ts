@@ -1,7 +1,7 @@
 // Types of a scenario's faults after validation. They are plain data without `undefined`, because the operator signs a
 // fault in this form, and a scout, which never sees the scenario, reads it from the log.
 
-import type { Threshold } from '../report/threshold-syntax.ts';
+import type { Threshold } from '../stats/threshold-syntax.ts';
 
 export type Labels = Readonly<Record<string, string>>;
 

@@ -4,7 +4,7 @@
 // packets.
 
 import { z } from 'zod';
-import { bitrateSchema, durationSchema, nameSchema, percentageSchema } from './option-shapes.ts';
+import { bitrateSchema, durationSchema, nameSchema, percentageSchema } from './option-schemas.ts';
 
 /** The conditions in one direction. Probabilities are from 0 to 1. */
 export interface LinkConditions {

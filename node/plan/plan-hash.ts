@@ -3,7 +3,7 @@
 // run folders record the hash.
 
 import { createHash } from 'node:crypto';
-import { writeCanonicalJson } from '../base/canonical.ts';
+import { writeCanonicalJson } from '../base/canonical-json.ts';
 import type { Plan } from './plan-types.ts';
 import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidScenario } from './scenario-types.ts';
 

@@ -4,7 +4,7 @@
 // spreads over all others, and number at most SHARDS_MAX, so that the claims fit in the log.
 
 import { assert } from '../base/assert.ts';
-import { forEachSession, WHOLE_GROUP } from './lives.ts';
+import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
 import { hashOfPlan } from './plan-hash.ts';
 import type { Plan, PlannedSession, ScaleCommand, Shard } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';

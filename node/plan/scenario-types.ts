@@ -4,11 +4,11 @@
 // templates for substitute.ts. Field names are part of the plan hash and must not change.
 
 import type { Problem } from '../base/errors.ts';
-import type { Threshold } from '../report/threshold-syntax.ts';
-import type { CallOptions, LinkOptions } from './call-shape.ts';
+import type { Threshold } from '../stats/threshold-syntax.ts';
+import type { CallOptions, LinkOptions } from './http-call-schema.ts';
 import type { FaultSchedule } from './fault-types.ts';
 import type { ImpairmentMixPart } from './impairment.ts';
-import type { DurationDistribution } from './option-shapes.ts';
+import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';
 
 /** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */

@@ -1,6 +1,6 @@
 // Shortens the waits of a behavior for `run --once`. Endpoint types use these helpers in their `once` function.
 
-import type { ThinkTime } from './option-shapes.ts';
+import type { ThinkTime } from './option-schemas.ts';
 
 /** An explicit wait or a step of a call lasts at most this long, which is enough for the target to react to it. */
 const WAIT_MS_MAX = 1000;

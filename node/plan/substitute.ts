@@ -4,7 +4,7 @@
 // before the run, and the environment is not accessible.
 
 import { nearest } from '../base/suggest.ts';
-import { filters } from './filters.ts';
+import { filters } from './template-filters.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 import { compileTemplate, NAME_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';

@@ -4,7 +4,7 @@
 // measure the wrong thing. `$${` produces a literal `${`, and `${name | url}` URL-encodes the value.
 
 import { EXACT } from '../base/exact-number.ts';
-import { type Filter, filters } from './filters.ts';
+import { type Filter, filters } from './template-filters.ts';
 
 export type TemplateValues = Readonly<Record<string, string>>;
 

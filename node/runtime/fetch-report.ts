@@ -5,8 +5,8 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Analysis } from '../report/analysis/types.ts';
-import type { RuntimeClock } from './components.ts';
+import type { Analysis } from '../results/schemas/analysis-types.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import { decodeFilePart, type FilePart, type FileRequest, PART_BYTES, SERVE_REPORT_MS_MAX } from './run-files.ts';
 import { RUN_FILES } from './run-folder.ts';
 

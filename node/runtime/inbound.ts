@@ -4,9 +4,9 @@
 // signature check.
 
 import type { Entry, NodeId } from '../core/messages.ts';
-import type { MessageCodec } from '../wire/message-codec.ts';
-import type { MeshTopic } from './components.ts';
-import type { DecodeMessage, EventDraft, NodeLoop } from './loop.ts';
+import type { MessageCodec } from '../core/codec/message-codec.ts';
+import type { MeshTopic } from './dependencies.ts';
+import type { DecodeMessage, EventDraft, NodeLoop } from './node-loop.ts';
 
 export interface InboundInit {
   readonly codec: Pick<MessageCodec, 'decodeGossip' | 'decodeMessage'>;

@@ -6,16 +6,16 @@ import { existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { Manifest, NodeId } from '../core/messages.ts';
-import { areValidShardCounts } from '../plan/cut-for-nodes.ts';
+import { areValidShardCounts } from '../plan/shard-for-nodes.ts';
 import { makePlan, stripeCounts, withoutRows, withStripes } from '../plan/plan.ts';
 import type { Plan } from '../plan/plan-types.ts';
 import type { ValidScenario } from '../plan/scenario-types.ts';
-import { BUILTIN_METRICS } from '../report/builtin-metrics.ts';
-import { HOST_METRICS } from '../report/host-metrics.ts';
-import type { MetricDeclaration, TypeMetrics } from '../report/stats-types.ts';
+import { BUILTIN_METRICS } from '../stats/metrics/builtin-metrics.ts';
+import { HOST_METRICS } from '../stats/metrics/host-metrics.ts';
+import type { MetricDeclaration, TypeMetrics } from '../stats/stats-types.ts';
 import type { BlobStore } from './blobs.ts';
 import { type Bundle, decodeBundle, unpackBundle } from './bundle.ts';
-import type { RuntimeClock } from './components.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import { wait } from './runtime-clock.ts';
 
 export interface LoadedRun {
@@ -35,7 +35,7 @@ export const runMetricsOf = ({ types }: LoadedRun): MetricDeclaration[] => [
   ...HOST_METRICS,
 ];
 
-/** The scenario parser, bound to this machine's file system (commands/parts/read-scenario.ts). */
+/** The scenario parser, bound to this machine's file system (app/plan/read-scenario.ts). */
 export type ReadScenario = (source: {
   readonly text: string;
   readonly file: string;

@@ -1,20 +1,20 @@
-// Uploads a node's artifacts to the artifact store, by running the collector (artifacts/collector.ts) from when the run
+// Uploads a node's artifacts to the artifact store, by running the collector (results/artifacts/collector.ts) from when the run
 // is known until the node exits. Nodes that write the report also survey the store for missing artifacts of all nodes.
 // Nodes coordinate only through their file lists in the store, so no bulk data passes through the coordinator. Every
 // wait has a time limit, which the operator can shorten (`hurry`), and files that could not be uploaded stay in the
 // folder.
 
 import { isAbsolute, relative, sep } from 'node:path';
-import { type ArtifactCollector, startCollector } from '../artifacts/collector.ts';
-import { artifactsSummary } from '../artifacts/manifest.ts';
-import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../artifacts/manifest-writer.ts';
-import { isArtifactFile } from '../artifacts/rotation.ts';
-import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../artifacts/store.ts';
+import { type ArtifactCollector, startCollector } from '../results/artifacts/collector.ts';
+import { artifactsSummary } from '../results/artifacts/manifest.ts';
+import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../results/artifacts/manifest-writer.ts';
+import { isArtifactFile } from '../results/artifacts/rotation.ts';
+import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../results/artifacts/store.ts';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
-import type { ArtifactsSummary, Summary } from '../report/summary-types.ts';
-import { formatBytes, formatCount } from '../report/units.ts';
-import type { RuntimeClock, RuntimeLog } from './components.ts';
-import type { EventNote } from './node-names.ts';
+import type { ArtifactsSummary, Summary } from '../results/schemas/summary-types.ts';
+import { formatBytes, formatCount } from '../stats/units.ts';
+import type { RuntimeClock, RuntimeLog } from './dependencies.ts';
+import type { EventNote } from './event-notes.ts';
 import { windowRecord } from './run-folder.ts';
 
 /** The artifact options of a run. */

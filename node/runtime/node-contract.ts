@@ -1,22 +1,22 @@
 // The inputs and interface of a node process: the contract between node-process.ts and the code that assembles a node
-// (commands/parts/compose-node.ts, benchmarks, and tests with mocks).
+// (app/compose/compose-node.ts, benchmarks, and tests with mocks).
 
 import type { ExitName } from '../base/errors.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, RestoredState, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
-import type { FaultExecutor } from '../goblin/hands.ts';
-import type { Series } from '../report/stats-types.ts';
-import type { Summary } from '../report/summary-types.ts';
-import type { MessageCodec } from '../wire/message-codec.ts';
-import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
-import type { RunReport } from './collector.ts';
-import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './components.ts';
+import type { FaultExecutor } from '../faults/scheduler/fault-executor.ts';
+import type { Series } from '../stats/stats-types.ts';
+import type { Summary } from '../results/schemas/summary-types.ts';
+import type { MessageCodec } from '../core/codec/message-codec.ts';
+import type { SearchedSwarm, SearchPlan, SearchProgress } from './statistics/capacity-search.ts';
+import type { RunReport } from './statistics/collector.ts';
+import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './dependencies.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
 import type { ReadScenario } from './load-run.ts';
 import type { ArtifactsOptions } from './node-artifacts.ts';
-import type { OutputsOptions } from './node-outputs.ts';
-import type { StatusView } from './node-status.ts';
+import type { OutputsOptions } from './telemetry/node-outputs.ts';
+import type { StatusView } from './control-handler.ts';
 import type { RunFolder } from './run-folder.ts';
 
 export interface NodeExit {

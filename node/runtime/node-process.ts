@@ -11,36 +11,36 @@ import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
 import { createNode, exitOfSignal, step } from '../core/node.ts';
 import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf, nodeName } from '../core/view.ts';
-import { canSwarmSurvive } from '../goblin/cast.ts';
+import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
-import type { WindowGroup } from '../report/merge-windows.ts';
-import type { Note } from '../report/notes.ts';
-import type { Series } from '../report/stats-types.ts';
-import { createProver, ed25519Keys } from '../wire/delivery-proofs.ts';
+import type { WindowGroup } from '../core/delivery/merge-windows.ts';
+import type { Note } from '../results/aggregate/notes.ts';
+import type { Series } from '../stats/stats-types.ts';
+import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
-import { createClientFaultExecutor } from './caller-hands.ts';
-import type { RunReport } from './collector.ts';
-import type { LogFields } from './components.ts';
+import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
+import type { RunReport } from './statistics/collector.ts';
+import type { LogFields } from './dependencies.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
 import { fetchReportFiles } from './fetch-report.ts';
-import { createHealthMonitor } from './health.ts';
-import { runShutdownSteps } from './in-turn.ts';
+import { createHealthMonitor } from './telemetry/health.ts';
+import { runShutdownSteps } from './shutdown-steps.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
-import { createNodeLoop, type EventDraft, type NodeLoop } from './loop.ts';
-import { monitorAllowances } from './network-allowances.ts';
+import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
+import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
-import { NodeDelivery } from './node-delivery.ts';
-import { NodeFaultScheduler } from './node-goblin.ts';
-import { noteOf } from './node-names.ts';
-import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './node-outputs.ts';
-import { handleControlRequest, type StatusView, statusOf } from './node-status.ts';
+import { NodeDelivery } from './statistics/node-delivery.ts';
+import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
+import { noteOf } from './event-notes.ts';
+import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
+import { handleControlRequest, type StatusView, statusOf } from './control-handler.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
-import { COMPLETE_MS_MAX } from './output-files.ts';
-import { createPerformer } from './perform.ts';
+import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
+import { createPerformer } from './perform-effects.ts';
 import { encodeFilePart, parseFileRequest, ReportServer, SERVE_REPORT_MS_MAX } from './run-files.ts';
-import { Statistics } from './statistics.ts';
+import { Statistics } from './statistics/statistics.ts';
 import {
   awaitedObserver,
   createReportRequester,
@@ -48,10 +48,10 @@ import {
   findSurvivingReport,
   substituteReportInput,
 } from './surviving-report.ts';
-import { createSwarmFaultExecutor } from './swarm-hands.ts';
-import { createSwarmTimeMeter } from './swarm-time-meter.ts';
-import { createWindowCloser } from './windows.ts';
-import { createWorkerPool, type WorkerPool } from './workers.ts';
+import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
+import { createSwarmTimeMeter } from './telemetry/swarm-time-meter.ts';
+import { createWindowCloser } from './telemetry/window-closer.ts';
+import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';
 
 /** Slack beyond the core's last deadline (drain, flush, grace), after which the process exits regardless of the core. */
 const WALL_SLACK_MS = 120_000;
@@ -362,7 +362,7 @@ class RunningNode {
       shardOf: (id) => plan.shards[id]!,
       connectionsOf: (shard) => connectionsOf(scenario, shard),
       connectionsMax: connectionsPerWorker(openFilesMax),
-      // Only stop and teardown events race with the closing of a window; see window-closer.ts.
+      // Only stop and teardown events race with the closing of a window; see runtime/telemetry/window-closer.ts.
       emit: (event) =>
         event.type === 'load-stopped' || event.type === 'torn-down' ? this.#windows.emitBetweenWindows(event) : this.#push(event),
       onDelta: (worker, delta) => {

@@ -1,7 +1,7 @@
 // A node's bounded list of event notes, oldest first, numbered and timestamped in swarm time.
 
-import type { Note } from '../report/notes.ts';
-import type { EventNote } from './node-names.ts';
+import type { Note } from '../results/aggregate/notes.ts';
+import type { EventNote } from './event-notes.ts';
 
 /** Number of notes retained for the status and the summary. */
 const NOTES_MAX = 500;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { constants, zstdCompress, zstdDecompress } from 'node:zlib';
 import type { NodeId } from '../core/messages.ts';
-import type { RuntimeClock } from './components.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import { RUN_FILES } from './run-folder.ts';
 import { wait } from './runtime-clock.ts';
 

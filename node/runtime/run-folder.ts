@@ -1,6 +1,6 @@
 // Writes the files of a run: manifest, scenario, plan, merged windows, summary, log entries and node logs. They are
 // enough to rebuild the report from the folder alone (P6). windows.bin is a sequence of records, each a 4-byte length
-// and DAG-CBOR [node, number, payload], which window-file.ts reads. It is flushed every second, so a killed coordinator
+// and DAG-CBOR [node, number, payload], which runtime/statistics/window-file.ts reads. It is flushed every second, so a killed coordinator
 // loses at most the last second.
 
 import {
@@ -19,18 +19,18 @@ import {
 import { basename, dirname, join } from 'node:path';
 import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
 import type { Plan } from '../plan/plan-types.ts';
-import { encodeCbor } from '../report/plain-cbor.ts';
-import { wireBodyOf } from '../wire/node-role.ts';
+import { encodeCbor } from '../base/binary/fast-cbor.ts';
+import { wireBodyOf } from '../core/codec/node-role.ts';
 import type { Bundle } from './bundle.ts';
 import { makeFolder } from './make-folder.ts';
-import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './window-file.ts';
+import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';
 
 export const RUN_FILES = {
   manifest: 'manifest.json',
   scenario: 'scenario.yaml',
   plan: 'plan.json',
   windows: 'windows.bin',
-  /** For a large run, the aggregated state of its windows (checkpoint-file.ts). */
+  /** For a large run, the aggregated state of its windows (runtime/statistics/checkpoint-file.ts). */
   checkpoint: 'checkpoint.bin',
   /**
    * A checkpoint written during the run or by `report`. Its extension keeps it out of the artifact store, which would

@@ -1,7 +1,7 @@
 // The clock that a node's components share. Time comes from the injected functions (adapters/clock.ts), and timers from
 // the event loop. It is one object, so that tests can replace both together.
 
-import type { RuntimeClock } from './components.ts';
+import type { RuntimeClock } from './dependencies.ts';
 
 /** Node.js turns longer timeouts into 1 ms. */
 const TIMER_MS_MAX = 2 ** 31 - 1;

@@ -8,11 +8,11 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { S3StoreInit } from '../../node/adapters/s3-store.ts';
-import { PACED_CHUNK_BYTES, type Pacer } from '../../node/artifacts/pacer.ts';
-import type { ArtifactStore, StoreProblem } from '../../node/artifacts/store.ts';
+import { PACED_CHUNK_BYTES, type Pacer } from '../../node/results/artifacts/pacer.ts';
+import type { ArtifactStore, StoreProblem } from '../../node/results/artifacts/store.ts';
 import { PROXY_PAGE } from '../support/clouds/ec2.ts';
-import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/fault-proxy.ts';
-import { PART_BYTES, type S3Harness } from '../support/store-labs.ts';
+import { type FaultProxy, type SeenRequest, startFaultProxy } from '../support/faults/fault-proxy.ts';
+import { PART_BYTES, type S3Harness } from '../support/results/store-harnesses.ts';
 import { causesOf, hashOf, neverAborted, unwrapResult } from './artifact-store.ts';
 
 const isPart = ({ method, url }: SeenRequest): boolean => method === 'PUT' && url.includes('partNumber=');

@@ -5,7 +5,7 @@
 
 import { describe } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/aws/index.ts';
-import { hasAwsSdk, openEc2Harness } from '../support/clouds/ec2-lab.ts';
+import { hasAwsSdk, openEc2Harness } from '../support/clouds/ec2-harness.ts';
 import { until } from '../support/until.ts';
 import { type CloudHarness, cloudCompliance } from './cloud.ts';
 import { cloudFaultCompliance } from './cloud-faults.ts';

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { CloudLaunchRequest } from '../../bootstrap/cloud.ts';
-import { typeNamed } from '../support/clouds/openstack-lab.ts';
+import { typeNamed } from '../support/clouds/openstack-harness.ts';
 import {
   metadataFor,
   openRealOpenStack,

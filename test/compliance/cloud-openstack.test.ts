@@ -2,7 +2,7 @@
 // test/support/clouds.
 
 import { describe } from 'vitest';
-import { createOpenStackHarness, typeOfKind } from '../support/clouds/openstack-lab.ts';
+import { createOpenStackHarness, typeOfKind } from '../support/clouds/openstack-harness.ts';
 import { cloudCompliance } from './cloud.ts';
 import { cloudFaultCompliance } from './cloud-faults.ts';
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import type { EndpointType } from '../../node/endpoints/endpoint.ts';
+import type { EndpointType } from '../../node/api/endpoint.ts';
 import { endpointType } from '../../node/endpoints/examples/tcp-connect.ts';
 import { endpointCompliance } from './endpoint.ts';
 

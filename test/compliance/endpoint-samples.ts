@@ -2,7 +2,7 @@
 // and does some work against a healthy target. The suite fails until a new type is added here.
 
 import { fileURLToPath } from 'node:url';
-import type { SystemProgram } from '../support/parts.ts';
+import type { SystemProgram } from '../support/prerequisites.ts';
 
 export interface EndpointSample {
   /** `port` is the misbehaving test server on 127.0.0.1. */

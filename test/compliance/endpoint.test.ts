@@ -1,13 +1,13 @@
 // Runs the compliance suite for every endpoint type in the registry, so that a new type is tested automatically.
 
 import { expect, it } from 'vitest';
-import { loadEndpointTypes } from '../../node/runtime/registry.ts';
+import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { endpointCompliance } from './endpoint.ts';
 import { samples } from './endpoint-samples.ts';
 
 const types = await loadEndpointTypes();
 
-/** Its suite starts twenty Chromium instances, so test/long/browser.test.ts runs it. */
+/** Its suite starts twenty Chromium instances, so test/long/web/browser.test.ts runs it. */
 const ELSEWHERE = ['browser'];
 
 it('has a sample for every endpoint type', () => {

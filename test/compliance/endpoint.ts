@@ -3,11 +3,11 @@
 // leak.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { EndpointType } from '../../node/endpoints/endpoint.ts';
-import { needs } from '../support/parts.ts';
+import type { EndpointType } from '../../node/api/endpoint.ts';
+import { needs } from '../support/prerequisites.ts';
 import { createEndpointHarness, type EndpointHarness } from './endpoint-harness.ts';
 import type { EndpointSample } from './endpoint-samples.ts';
-import { type MisbehavingServer, SERVER_MODES, startMisbehavingServer } from './nasty-server.ts';
+import { type MisbehavingServer, SERVER_MODES, startMisbehavingServer } from './misbehaving-server.ts';
 
 const GRACE_MS = 1000;
 /** A busy machine may notice the end of a grace period slightly late. An endpoint that ignores it runs into the test's timeout. */

@@ -1,13 +1,13 @@
 // The compliance suite for fault types, which covers every file in node/faults automatically. It injects no faults;
-// test/long/fault-types.test.ts does.
+// test/long/faults/fault-types.test.ts does.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { MONITOR_ONLY } from '../../node/scout/allow-file.ts';
-import { policyViolationOf } from '../../node/scout/allowance.ts';
-import { faultOf, scoutFileOf } from '../support/fault-lab.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
+import { MONITOR_ONLY } from '../../node/faults/scout/scout-file.ts';
+import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
+import { faultOf, scoutFileOf } from '../support/faults/fault-harness.ts';
 
 const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');
 const SENTENCE = /^(?!.*(undefined|NaN|\[object)).{5,200}$/;

@@ -3,8 +3,8 @@
 
 import { gzipSync } from 'node:zlib';
 import { strToU8, zipSync } from 'fflate';
-import { buildPcap, buildPcapng, call } from '../support/captures.ts';
-import { chunk, type WavOptions, wav } from '../support/wav-files.ts';
+import { buildPcap, buildPcapng, call } from '../support/media/captures.ts';
+import { chunk, type WavOptions, wav } from '../support/media/wav-files.ts';
 
 /** The first row names the columns. */
 export type Rows = readonly (readonly string[])[];

@@ -1,14 +1,14 @@
 // Tests the behavior that every registered metric source must have, against its mock server
-// (test/support/source-lab.ts), and then the specifics of each provider's API. Real atop and Prometheus are tested in
-// test/long/metric-sources.test.ts.
+// (test/support/results/metric-source-harness.ts), and then the specifics of each provider's API. Real atop and Prometheus are tested in
+// test/long/results/metric-sources.test.ts.
 
 import { describe, expect, it } from 'vitest';
-import { RESPONSE_MIB_MAX } from '../../node/metrics/kit/ask.ts';
-import { beginReading } from '../../node/metrics/kit/reading.ts';
-import type { MetricSourceData } from '../../node/report/analysis/types.ts';
-import type { Window } from '../../node/report/stats-types.ts';
-import type { NodeSummary } from '../../node/report/summary-types.ts';
-import { loadMetricSources } from '../../node/runtime/metric-registry.ts';
+import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
+import { beginReading } from '../../node/results/sources/shared/reading-builder.ts';
+import type { MetricSourceData } from '../../node/results/schemas/analysis-types.ts';
+import type { Window } from '../../node/stats/stats-types.ts';
+import type { NodeSummary } from '../../node/results/schemas/summary-types.ts';
+import { loadMetricSources } from '../../node/runtime/registry/metric-registry.ts';
 import {
   APIS,
   KEY,
@@ -20,8 +20,8 @@ import {
   type SourceHarnessInit,
   sensuEvent,
   T0_MS,
-} from '../support/source-lab.ts';
-import { makeWindow } from '../support/windows.ts';
+} from '../support/results/metric-source-harness.ts';
+import { makeWindow } from '../support/results/windows.ts';
 
 const T0_S = T0_MS / 1000;
 const gapsOf = ({ missing }: MetricSourceData): string => missing.map(({ text }) => text).join('\n');

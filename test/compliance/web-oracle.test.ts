@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { launchChromium } from '../support/chromium.ts';
-import { lowerTestPriority } from '../support/courtesy.ts';
-import { needs } from '../support/parts.ts';
-import { chromiumClient, curlClient, type JourneyAction, type JourneyClient, quiltClient } from '../support/web-oracle/players.ts';
-import { type RecordedWebRequest, type RecordingServer, startRecordingServer } from '../support/web-oracle/server.ts';
+import { launchChromium } from '../support/web/chromium.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
+import { needs } from '../support/prerequisites.ts';
+import { chromiumClient, curlClient, type JourneyAction, type JourneyClient, quiltClient } from '../support/web/oracle/clients.ts';
+import { type RecordedWebRequest, type RecordingServer, startRecordingServer } from '../support/web/oracle/server.ts';
 
 const file = join(mkdtempSync(join(tmpdir(), 'quilt-oracle-')), 'a photo "é".png');
 writeFileSync(file, Buffer.from([137, 80, 78, 71, 13, 10, 26, 10, 0]));

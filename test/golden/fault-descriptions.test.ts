@@ -3,7 +3,7 @@
 
 import { expect, it } from 'vitest';
 import { hashedFaultText } from '../../node/plan/plan-hash.ts';
-import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 
 const types = await loadFaultTypes();
 

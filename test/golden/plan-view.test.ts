@@ -2,7 +2,7 @@
 // --config test/vitest.config.ts test/golden/plan-view.test.ts -u
 
 import { expect, it } from 'vitest';
-import { type NodeAllocation, renderPlan } from '../../node/commands/parts/plan-view.ts';
+import { type NodeAllocation, renderPlan } from '../../node/app/plan/plan-view.ts';
 import { targetsOf } from '../../node/plan/allowed-targets.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import { parsed } from '../support/scenarios.ts';

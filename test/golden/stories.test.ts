@@ -3,7 +3,7 @@
 // -u` and review the diff.
 
 import { describe, expect, it } from 'vitest';
-import { createStory, manifestOf, type Story, signedForTests } from '../support/story.ts';
+import { createStory, manifestOf, type Story, signedForTests } from '../support/swarm/story.ts';
 
 function submit(story: Story, over: Parameters<typeof manifestOf>[0] = {}): void {
   story.until(100);

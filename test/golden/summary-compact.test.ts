@@ -3,13 +3,13 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { summarize } from '../../node/report/summary.ts';
-import type { RequestSummary, Summary, ThresholdResult } from '../../node/report/summary-types.ts';
-import { renderSummary } from '../../tools/scoreboard/summary.ts';
-import { renderCompactSummary } from '../../tools/scoreboard/summary-compact.ts';
-import { displayWidth } from '../../tools/scoreboard/text.ts';
-import { injectionOf, summaryOf } from '../support/fault-run.ts';
-import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
+import type { RequestSummary, Summary, ThresholdResult } from '../../node/results/schemas/summary-types.ts';
+import { renderSummary } from '../../node/results/render/terminal/summary.ts';
+import { renderCompactSummary } from '../../node/results/render/terminal/summary-compact.ts';
+import { displayWidth } from '../../node/results/render/terminal/text.ts';
+import { injectionOf, summaryOf } from '../support/faults/fault-run.ts';
+import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
 
 const demo = JSON.parse(readFileSync(new URL('summary/demo-run.json', import.meta.url), 'utf8')) as Summary;
 const render = (summary: Summary, columns = 80): string[] => renderCompactSummary(summary, { color: false, columns });

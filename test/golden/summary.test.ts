@@ -3,12 +3,12 @@
 // after it is taken as its value, and the whole suite runs.
 
 import { describe, expect, it } from 'vitest';
-import { dashboardView } from '../../node/report/board-view.ts';
-import { summarize } from '../../node/report/summary.ts';
-import { renderDashboard } from '../../tools/scoreboard/board.ts';
-import { createStyle } from '../../tools/scoreboard/style.ts';
-import { renderSummary } from '../../tools/scoreboard/summary.ts';
-import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/sample-run.ts';
+import { dashboardView } from '../../node/results/live/dashboard-view.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
+import { renderDashboard } from '../../node/results/render/terminal/live/dashboard.ts';
+import { createStyle } from '../../node/results/render/terminal/style.ts';
+import { renderSummary } from '../../node/results/render/terminal/summary.ts';
+import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/results/sample-run.ts';
 
 const passed = summarize(sampleAggregate(), sampleFacts());
 const stopped = summarize(

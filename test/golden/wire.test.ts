@@ -4,8 +4,8 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { createMessageCodec } from '../../node/wire/message-codec.ts';
-import { entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/wire-samples.ts';
+import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
+import { entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
 const FIXTURE = new URL('wire-v2.txt', import.meta.url);
 const messageCodec = createMessageCodec(entryCodec);

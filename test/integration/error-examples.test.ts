@@ -9,14 +9,14 @@ import type { AddressInfo } from 'node:net';
 import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
-import type { EndpointType } from '../../node/endpoints/endpoint.ts';
-import { diagnoseError } from '../../node/report/cause-words.ts';
-import { createStatistics } from '../../node/report/stats.ts';
-import type { ErrorCount } from '../../node/report/stats-types.ts';
-import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
-import { loadEndpointTypes } from '../../node/runtime/registry.ts';
+import type { EndpointType } from '../../node/api/endpoint.ts';
+import { diagnoseError } from '../../node/results/summary/diagnosis.ts';
+import { createStatistics } from '../../node/stats/stats.ts';
+import type { ErrorCount } from '../../node/stats/stats-types.ts';
+import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
+import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
-import { makeWindow } from '../support/windows.ts';
+import { makeWindow } from '../support/results/windows.ts';
 
 const types = await loadEndpointTypes();
 

@@ -9,8 +9,8 @@ import { type AddressInfo, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { needs } from '../support/parts.ts';
-import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/worker-lab.ts';
+import { needs } from '../support/prerequisites.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../support/swarm/worker-harness.ts';
 
 const examples = fileURLToPath(new URL('../../node/endpoints/examples/', import.meta.url));
 const cleanups: (() => Promise<unknown> | unknown)[] = [];

@@ -6,11 +6,11 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { Summary } from '../../node/report/summary-types.ts';
-import { buildPcap, call } from '../support/captures.ts';
-import { needs } from '../support/parts.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
-import { expectPassed } from '../support/verdicts.ts';
+import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { buildPcap, call } from '../support/media/captures.ts';
+import { needs } from '../support/prerequisites.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
+import { expectPassed } from '../support/results/verdicts.ts';
 
 const sipp = needs('sipp');
 let kit: SwarmHarness;

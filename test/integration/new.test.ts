@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { run } from '../../node/commands/new.ts';
+import { run } from '../../node/cli/commands/new.ts';
 
 const main = fileURLToPath(new URL('../../node/main.ts', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'quilt-new-'));

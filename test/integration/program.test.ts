@@ -4,8 +4,8 @@ import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { programVersion } from '../../node/commands/parts/program-version.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm-kit.ts';
+import { programVersion } from '../../node/app/program-version.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
 import { until } from '../support/until.ts';
 
 let kit: SwarmHarness;

@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, readlinkSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Summary } from '../../node/report/summary-types.ts';
+import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { readWindows } from '../../node/runtime/run-folder.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm-kit.ts';
+import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../support/swarm/swarm-harness.ts';
 
 let kit: SwarmHarness;
 beforeAll(async () => {

@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { type Assignment, assign, emptyAssignment, placeShards } from '../../node/core/assign.ts';
 import type { NodeId, RosterMember } from '../../node/core/messages.ts';
 import type { Plan, ShardId } from '../../node/plan/plan-types.ts';
-import { memberOf, plan, roster, SEED } from '../support/core-arbitraries.ts';
-import { planOf, shardOf } from '../support/story.ts';
+import { memberOf, plan, roster, SEED } from '../support/swarm/core-arbitraries.ts';
+import { planOf, shardOf } from '../support/swarm/story.ts';
 
 const bounded = { seed: SEED, numRuns: 300 };
 

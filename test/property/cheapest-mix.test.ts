@@ -14,7 +14,7 @@ import {
 } from '../../bootstrap/cheapest-mix.ts';
 import { bundledPriceTables } from '../../bootstrap/prices/table.ts';
 import { solveIntegerProgram } from '../../node/adapters/integer-program.ts';
-import { SEED } from '../support/core-arbitraries.ts';
+import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 const MACHINES_MAX = 3;
 const places = ['aws:east', 'gce:east', 'gce:west'] as const;

@@ -7,8 +7,8 @@ import { describe, expect, it } from 'vitest';
 import { verifyByNode } from '../../node/adapters/identity.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/adapters/mesh/frames.ts';
 import type { EntryDraft } from '../../node/core/messages.ts';
-import { createMessageCodec } from '../../node/wire/message-codec.ts';
-import { author, entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/wire-samples.ts';
+import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
+import { author, entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
 const messageCodec = createMessageCodec(entryCodec);
 const entries = sampleEntries();

@@ -9,8 +9,8 @@ import type { Entry } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
 import type { NodeState } from '../../node/core/state.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
-import { chains, interleave, SEED } from '../support/core-arbitraries.ts';
-import { configOf, STORY_PLAN } from '../support/story.ts';
+import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
+import { configOf, STORY_PLAN } from '../support/swarm/story.ts';
 
 /** Derives the view after every `every` entries, like a node that receives them in batches of that size. */
 function ingestAll(entries: readonly Entry[], every: number): NodeState {

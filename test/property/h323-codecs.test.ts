@@ -1,20 +1,20 @@
 // Property tests for the H.323 codecs. Every field of every message survives a round trip, and corrupted bytes are
-// either rejected or decoded to a value that can be encoded again. test/long/h323-tables.test.ts checks the tables
+// either rejected or decoded to a value that can be encoded again. test/long/h323/h323-tables.test.ts checks the tables
 // against the ITU definitions.
 
 import { deepStrictEqual } from 'node:assert';
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { H323UserInformation } from '../../node/wire/h323/h225.ts';
-import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/wire/h323/h245.ts';
-import { decodeQ931, encodeQ931 } from '../../node/wire/h323/q931.ts';
-import { RasMessage } from '../../node/wire/h323/ras.ts';
-import { encodeTpkt, TpktFramer } from '../../node/wire/h323/tpkt.ts';
-import { decodePer, encodePer } from '../../node/wire/per/codec.ts';
-import type { AsnType } from '../../node/wire/per/schema.ts';
-import { hex } from '../support/captures.ts';
-import { oneOf, pathsOf, randomBytes, randomValue } from '../support/per-values.ts';
+import { H323UserInformation } from '../../node/protocols/h323/codec/h225.ts';
+import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/protocols/h323/codec/h245.ts';
+import { decodeQ931, encodeQ931 } from '../../node/protocols/h323/codec/q931.ts';
+import { RasMessage } from '../../node/protocols/h323/codec/ras.ts';
+import { encodeTpkt, TpktFramer } from '../../node/protocols/h323/codec/tpkt.ts';
+import { decodePer, encodePer } from '../../node/protocols/h323/codec/per/codec.ts';
+import type { AsnType } from '../../node/protocols/h323/codec/per/schema.ts';
+import { hex } from '../support/media/captures.ts';
+import { oneOf, pathsOf, randomBytes, randomValue } from '../support/h323/per-values.ts';
 
 /** Under `npm run fuzz`, each decoder runs a tenth of the requested iterations with a random seed. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;

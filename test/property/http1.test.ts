@@ -6,7 +6,7 @@ import { request, type Server } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/wire/http1.ts';
+import { HEAD_BYTES_MAX, ResponseParser, requestHead } from '../../node/protocols/http/codec/http1.ts';
 
 interface ParsedResponse {
   readonly status: number;

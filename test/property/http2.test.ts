@@ -3,10 +3,10 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Http2Client } from '../../node/wire/http2/client.ts';
-import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node/wire/http2/frames.ts';
-import { type HeaderField, HpackDecoder, HpackEncoder } from '../../node/wire/http2/hpack.ts';
-import { SEED } from '../support/core-arbitraries.ts';
+import { Http2Client } from '../../node/protocols/http/codec/http2/client.ts';
+import { FLAG, FRAME, frame, SETTING, settingsPayload, uint32 } from '../../node/protocols/http/codec/http2/frames.ts';
+import { type HeaderField, HpackDecoder, HpackEncoder } from '../../node/protocols/http/codec/http2/hpack.ts';
+import { SEED } from '../support/swarm/core-arbitraries.ts';
 
 const bounded = { seed: SEED, numRuns: 100 };
 const name = fc.constantFrom('x-one', 'x-two', 'etag', 'accept', 'server', 'x-a-name-that-is-longer');

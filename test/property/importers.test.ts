@@ -4,8 +4,8 @@
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { harOf } from '../support/har.ts';
-import { imported, requestsOf } from '../support/imported.ts';
+import { harOf } from '../support/web/har.ts';
+import { imported, requestsOf } from '../support/web/imported.ts';
 
 const traps = [
   ...[

@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createLog, ingest, type LogState } from '../../node/core/log.ts';
 import type { Entry } from '../../node/core/messages.ts';
-import { chains, interleave, SEED } from '../support/core-arbitraries.ts';
-import { sealForTests } from '../support/story.ts';
+import { chains, interleave, SEED } from '../support/swarm/core-arbitraries.ts';
+import { sealForTests } from '../support/swarm/story.ts';
 
 const bounded = { seed: SEED, numRuns: 300 };
 

@@ -5,14 +5,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { pcapScript, wavScript } from '../../node/media/sources-files.ts';
-import { createDtmfDetector, dtmfPackets, parseDtmf } from '../../node/wire/dtmf.ts';
-import { readPcap } from '../../node/wire/pcap.ts';
-import { datagramOf } from '../../node/wire/pcap-udp.ts';
-import { SRTP_MALFORMED } from '../../node/wire/srtp.ts';
-import { readWav } from '../../node/wire/wav.ts';
-import { mutated } from '../support/sip-mutations.ts';
-import { createSrtpReceiver, createSrtpSender } from '../support/srtp-copies.ts';
+import { pcapScript, wavScript } from '../../node/protocols/media/sources-files.ts';
+import { createDtmfDetector, dtmfPackets, parseDtmf } from '../../node/protocols/media/codec/dtmf.ts';
+import { readPcap } from '../../node/protocols/media/codec/pcap.ts';
+import { datagramOf } from '../../node/protocols/media/codec/pcap-udp.ts';
+import { SRTP_MALFORMED } from '../../node/protocols/media/codec/srtp.ts';
+import { readWav } from '../../node/protocols/media/codec/wav.ts';
+import { mutated } from '../support/sip/sip-mutations.ts';
+import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 
 const key = { suite: 'AES_CM_128_HMAC_SHA1_80' as const, keyAndSalt: Uint8Array.from({ length: 30 }, (_, n) => n * 7) };
 

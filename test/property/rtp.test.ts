@@ -4,14 +4,14 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { createMediaEngine } from '../../node/media/engine.ts';
-import type { MediaStreamInit } from '../../node/media/engine-types.ts';
-import { profileScript } from '../../node/media/sources.ts';
-import { parseRtcp, type RtcpPacket, writeRtcp } from '../../node/wire/rtcp.ts';
-import { createRecordingSeries } from '../support/media-series.ts';
-import { parseRtp, writeRtp } from '../support/rtp-packets.ts';
-import { mutated } from '../support/sip-mutations.ts';
-import { createManualNetwork } from '../support/still-network.ts';
+import { createMediaEngine } from '../../node/protocols/media/engine/engine.ts';
+import type { MediaStreamInit } from '../../node/protocols/media/engine/engine-types.ts';
+import { profileScript } from '../../node/protocols/media/sources.ts';
+import { parseRtcp, type RtcpPacket, writeRtcp } from '../../node/protocols/media/codec/rtcp.ts';
+import { createRecordingSeries } from '../support/media/media-series.ts';
+import { parseRtp, writeRtp } from '../support/media/rtp-packets.ts';
+import { mutated } from '../support/sip/sip-mutations.ts';
+import { createManualNetwork } from '../support/swarm/manual-network.ts';
 
 const PACKETS = 100_000;
 const SSRC = 0x0102_0304;

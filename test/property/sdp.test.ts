@@ -14,10 +14,10 @@ import {
   type SdpCrypto,
   type SessionDescription,
   writeSdp,
-} from '../../node/wire/sdp.ts';
-import { answerOffer, applyAnswer } from '../../node/wire/sdp-negotiate.ts';
-import { formatsOf, type LocalMedia, type LocalSession, makeOffer, onHold } from '../../node/wire/sdp-offer.ts';
-import { mutated } from '../support/sip-mutations.ts';
+} from '../../node/protocols/media/sdp/sdp.ts';
+import { answerOffer, applyAnswer } from '../../node/protocols/media/sdp/sdp-negotiate.ts';
+import { formatsOf, type LocalMedia, type LocalSession, makeOffer, onHold } from '../../node/protocols/media/sdp/sdp-offer.ts';
+import { mutated } from '../support/sip/sip-mutations.ts';
 
 const host = fc.constantFrom('127.0.0.1', '192.0.2.255', '2001:db8::1', 'media.example.com', '0.0.0.0');
 const port = fc.integer({ min: 1, max: 65_535 });

@@ -4,8 +4,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../node/plan/arrivals.ts';
-import { forEachSession } from '../../node/plan/lives.ts';
-import { curveEndMs, levelAt, scaledSegments, wantedSlots } from '../../node/plan/shape.ts';
+import { forEachSession } from '../../node/plan/endpoint-sessions.ts';
+import { curveEndMs, levelAt, scaledSegments, wantedSlots } from '../../node/plan/load-profile.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 /** Counts the sessions that are active at `atMs`. The start is inclusive and the stop is exclusive. */

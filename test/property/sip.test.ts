@@ -6,9 +6,9 @@ import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { createDestinationResolver } from '../../node/sip/destinations.ts';
-import { formatAddress, parseAddress } from '../../node/wire/sip/address.ts';
-import { isAuthorized } from '../../node/wire/sip/digest.ts';
+import { createDestinationResolver } from '../../node/protocols/sip/transport/destinations.ts';
+import { formatAddress, parseAddress } from '../../node/protocols/sip/codec/address.ts';
+import { isAuthorized } from '../../node/protocols/sip/codec/digest.ts';
 import {
   digestAlgorithms,
   escapeQuoted,
@@ -17,9 +17,9 @@ import {
   parseAuthenticationInfo,
   parseChallenge,
   parseCredentials,
-} from '../../node/wire/sip/digest-text.ts';
-import { createSipFramer } from '../../node/wire/sip/framing.ts';
-import { HEADERS_MAX } from '../../node/wire/sip/head.ts';
+} from '../../node/protocols/sip/codec/digest-text.ts';
+import { createSipFramer } from '../../node/protocols/sip/codec/framing.ts';
+import { HEADERS_MAX } from '../../node/protocols/sip/codec/head.ts';
 import {
   contactsOf,
   headerValues,
@@ -27,20 +27,20 @@ import {
   parseRAck,
   parseSessionExpires,
   parseSipRetryAfter,
-} from '../../node/wire/sip/headers.ts';
-import { headerOf, type SipMessage, type SipParseResult } from '../../node/wire/sip/message.ts';
-import { parseSip } from '../../node/wire/sip/parse.ts';
-import { requestProblem, type ServerCapabilities } from '../../node/wire/sip/request-check.ts';
-import { routedTarget, routeSetOf } from '../../node/wire/sip/route.ts';
-import { escapedUser, formatUri, parseUri, type SipUri, unescaped } from '../../node/wire/sip/uri.ts';
-import { isSameUri } from '../../node/wire/sip/uri-compare.ts';
-import { isMisrouted, parseVia, responseTarget, viaParametersOf } from '../../node/wire/sip/via.ts';
-import { viaText, writeRequest, writeResponse } from '../../node/wire/sip/write.ts';
-import { mutated } from '../support/sip-mutations.ts';
-import { sipBytes, sipSamples, sipText } from '../support/sip-samples.ts';
-import { invalidCases } from '../support/sip-torture/invalid.ts';
-import { semanticCases } from '../support/sip-torture/semantics.ts';
-import { validCases } from '../support/sip-torture/valid.ts';
+} from '../../node/protocols/sip/codec/headers.ts';
+import { headerOf, type SipMessage, type SipParseResult } from '../../node/protocols/sip/codec/message.ts';
+import { parseSip } from '../../node/protocols/sip/codec/parse.ts';
+import { requestProblem, type ServerCapabilities } from '../../node/protocols/sip/codec/request-check.ts';
+import { routedTarget, routeSetOf } from '../../node/protocols/sip/codec/route.ts';
+import { escapedUser, formatUri, parseUri, type SipUri, unescaped } from '../../node/protocols/sip/codec/uri.ts';
+import { isSameUri } from '../../node/protocols/sip/codec/uri-compare.ts';
+import { isMisrouted, parseVia, responseTarget, viaParametersOf } from '../../node/protocols/sip/codec/via.ts';
+import { viaText, writeRequest, writeResponse } from '../../node/protocols/sip/codec/write.ts';
+import { mutated } from '../support/sip/sip-mutations.ts';
+import { sipBytes, sipSamples, sipText } from '../support/sip/sip-samples.ts';
+import { invalidCases } from '../support/sip/torture/invalid.ts';
+import { semanticCases } from '../support/sip/torture/semantics.ts';
+import { validCases } from '../support/sip/torture/valid.ts';
 
 const token = fc.stringMatching(/^[A-Za-z0-9.!%*_+`'~-]{1,12}$/);
 /** A single line without surrounding whitespace, as header values are stored. */

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/report/aggregate.ts';
-import { gapsOf, selectMetric, taintedRatio } from '../../node/report/aggregate-read.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/results/aggregate/aggregate.ts';
+import { gapsOf, selectMetric, taintedRatio } from '../../node/results/aggregate/aggregate-query.ts';
 import {
   createHistogram,
   encodedCount,
@@ -11,11 +11,11 @@ import {
   mergeHistograms,
   recordInHistogram,
   valueAtPercentile,
-} from '../../node/report/histogram.ts';
-import { LOST_PART } from '../../node/report/lost-parts.ts';
-import { timelineReport } from '../../node/report/timeline-report.ts';
-import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
-import { makeWindow, type WindowSpec } from '../support/windows.ts';
+} from '../../node/stats/histogram.ts';
+import { LOST_PART } from '../../node/results/schemas/lost-parts.ts';
+import { timelineReport } from '../../node/results/summary/timeline-report.ts';
+import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
+import { makeWindow, type WindowSpec } from '../support/results/windows.ts';
 
 const values = fc.array(fc.double({ min: 0, max: 3_600_000, noNaN: true }), { maxLength: 60 });
 const histogramOf = (samples: readonly number[]) => {

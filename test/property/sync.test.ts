@@ -9,12 +9,12 @@ import { CORE_LIMITS, DEFAULT_TIMING } from '../../node/core/config.ts';
 import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
-import { onSyncMessage, requestMore } from '../../node/core/sync.ts';
+import { onSyncMessage, requestMore } from '../../node/core/anti-entropy.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
-import { chains, SEED } from '../support/core-arbitraries.ts';
-import { createLogBuilder } from '../support/scribe.ts';
-import { configOf, sealForTests } from '../support/story.ts';
-import { createSyncNet, type SyncNet } from '../support/sync-net.ts';
+import { chains, SEED } from '../support/swarm/core-arbitraries.ts';
+import { createLogBuilder } from '../support/log-builder.ts';
+import { configOf, sealForTests } from '../support/swarm/story.ts';
+import { createSyncNet, type SyncNet } from '../support/swarm/sync-net.ts';
 
 const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
 const IDLE_MS = DEFAULT_TIMING.syncIdleMs;

@@ -5,11 +5,11 @@ import { createHmac, createPublicKey, generateKeyPairSync, randomInt } from 'nod
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
-import { formatCandidate, parseCandidate, parseIceServerUrl, usableHost } from '../../node/webrtc/link/candidate.ts';
-import { DtlsTransport, fingerprintOf } from '../../node/webrtc/link/dtls.ts';
-import { mdnsAddressIn } from '../../node/webrtc/link/mdns.ts';
-import { hmac, randomBytes } from '../../node/webrtc/link/small-crypto.ts';
+import { type OpenSsl, openSsl } from '../../node/protocols/media/openssl.ts';
+import { formatCandidate, parseCandidate, parseIceServerUrl, usableHost } from '../../node/protocols/webrtc/link/candidate.ts';
+import { DtlsTransport, fingerprintOf } from '../../node/protocols/webrtc/link/dtls.ts';
+import { mdnsAddressIn } from '../../node/protocols/webrtc/link/mdns.ts';
+import { hmac, randomBytes } from '../../node/protocols/webrtc/link/small-crypto.ts';
 import {
   ATTRIBUTE,
   decodeStun,
@@ -19,11 +19,11 @@ import {
   stunErrorOf,
   stunNumberOf,
   usernameOf,
-} from '../../node/webrtc/link/stun.ts';
-import { type MasterKey, SrtpReceiver } from '../../node/wire/srtp.ts';
-import { openSslNeed, rtpOf } from '../support/link-lab.ts';
-import { ciphers, createSrtpSender } from '../support/srtp-copies.ts';
-import { ManualClock } from '../support/turned-clock.ts';
+} from '../../node/protocols/webrtc/link/stun.ts';
+import { type MasterKey, SrtpReceiver } from '../../node/protocols/media/codec/srtp.ts';
+import { openSslNeed, rtpOf } from '../support/webrtc/link-harness.ts';
+import { ciphers, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 
 const { QUILT_FUZZ: fuzzTurns } = process.env;
 const turns = Number(fuzzTurns ?? 2_000);

@@ -10,7 +10,7 @@ import {
   OPCODE,
   type ReassemblyBudget,
   readFrames,
-} from '../../node/wire/websocket.ts';
+} from '../../node/protocols/websocket/codec/websocket.ts';
 
 function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
   const { length } = payload;

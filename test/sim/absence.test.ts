@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { FaultSpec } from '../../tools/sim/spec.ts';
 import type { SimWorld } from '../../tools/sim/world.ts';
-import { fault, faultFreeSpec } from './calm-spec.ts';
+import { fault, faultFreeSpec } from './fault-free-spec.ts';
 
 const LOAD_MS = 10_000;
 const AWAY_MS = 20_000;

@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { NodeEvent } from '../../node/core/events.ts';
 import type { Entry } from '../../node/core/messages.ts';
-import type { Summary } from '../../node/report/summary-types.ts';
+import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { SimSpec } from '../../tools/sim/spec.ts';
 import type { Sabotage, SimNode, SimWorld } from '../../tools/sim/world.ts';
-import { fault, faultFreeSpec } from './calm-spec.ts';
+import { fault, faultFreeSpec } from './fault-free-spec.ts';
 
 interface Bug {
   readonly name: string;

@@ -8,7 +8,7 @@ import { type Manifest, RELEASED_SHARDS } from '../../node/core/messages.ts';
 import { runSeed } from '../../tools/sim/run-seed.ts';
 import type { SimFaultTarget } from '../../tools/sim/spec.ts';
 import type { SimWorld } from '../../tools/sim/world.ts';
-import { fault, faultFreeSpec } from './calm-spec.ts';
+import { fault, faultFreeSpec } from './fault-free-spec.ts';
 
 const NOTICE_MS = 15_000;
 /** The shortest notice of any provider: Google's 30 s, minus the time until the node polls. */

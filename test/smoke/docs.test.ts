@@ -8,13 +8,13 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { EXIT, ok } from '../../node/base/errors.ts';
-import { AGGREGATIONS } from '../../node/report/threshold-syntax.ts';
-import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
-import { loadEndpointTypes } from '../../node/runtime/registry.ts';
-import { parseScoutFile } from '../../node/scout/allow-file.ts';
-import { parseScenario } from '../../scenarios/parse.ts';
-import { renderProblems } from '../../scenarios/problems.ts';
-import { STAGES, scenarioSchema } from '../../scenarios/schema.ts';
+import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
+import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
+import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
+import { parseScenario } from '../../node/scenario/parse.ts';
+import { renderProblems } from '../../node/base/yaml/problems.ts';
+import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
 import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
   anchorsOf,
@@ -28,9 +28,9 @@ import {
   markedTables,
   metricRows,
   proseOf,
-} from '../support/docs.ts';
-import { commandLineErrors, inlineCommands } from '../support/docs-commands.ts';
-import { completeScenario } from '../support/docs-scenarios.ts';
+} from '../support/docs/docs.ts';
+import { commandLineErrors, inlineCommands } from '../support/docs/docs-commands.ts';
+import { completeScenario } from '../support/docs/docs-scenarios.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const endpointTypes = [...(await loadEndpointTypes()).values()];

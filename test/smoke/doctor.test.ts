@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
-import { needsRoot } from '../support/parts.ts';
+import { needsRoot } from '../support/prerequisites.ts';
 
 const entryPath = fileURLToPath(new URL('../../node/quilt-swarm.mjs', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-doctor-test-'));

@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { lowerTestPriority } from '../support/courtesy.ts';
-import { olderNode } from '../support/older-node.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
+import { olderNode } from '../support/swarm/older-node.ts';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));

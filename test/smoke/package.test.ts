@@ -11,12 +11,12 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
-import type { Summary } from '../../node/report/summary-types.ts';
-import { lowerTestPriority } from '../support/courtesy.ts';
-import { olderNode } from '../support/older-node.ts';
+import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
+import { olderNode } from '../support/swarm/older-node.ts';
 import { declarePrograms } from '../support/program-gate.ts';
 import { linkProgram } from '../support/shared-build.ts';
-import { expectPassed, summaryIn } from '../support/verdicts.ts';
+import { expectPassed, summaryIn } from '../support/results/verdicts.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));

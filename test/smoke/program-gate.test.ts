@@ -27,7 +27,7 @@ writeFileSync(join(folder, 'bin', 'sipp'), '#!/bin/sh\n', { mode: 0o755 });
 symlinkSync(join(rootPath, 'node_modules'), join(folder, 'node_modules'));
 for (const [name, source] of Object.entries(PLANTED)) {
   const imports = `import { execFileSync } from 'node:child_process'; import { it } from 'vitest';
-    import { needs } from ${JSON.stringify(join(rootPath, 'test/support/parts.ts'))};`;
+    import { needs } from ${JSON.stringify(join(rootPath, 'test/support/prerequisites.ts'))};`;
   writeFileSync(join(folder, `${name}.test.ts`), `${imports}\n${source}`);
 }
 // One process runs both files, as in the `quick` project: a declaration must not outlast its file.
@@ -74,7 +74,7 @@ it('with --bare, also fails a test that is not skipped when its program is missi
 const EXEMPT = [
   'test/support/program-gate.ts',
   // These need Debian's own Python, and run only with `npm run test:swift` and `npm run test:openstack`.
-  'test/support/swift-kit.ts',
+  'test/support/clouds/swift-server.ts',
   'test/compliance/cloud-openstack-real.test.ts',
 ];
 

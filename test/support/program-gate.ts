@@ -1,5 +1,5 @@
 // Limits the programs that a test file can start. Its PATH holds only the base programs and those that the file has
-// declared with `needs` (parts.ts). A test that uses any other program therefore fails on every machine, including one
+// declared with `needs` (prerequisites.ts). A test that uses any other program therefore fails on every machine, including one
 // where that program is installed.
 
 import { execFileSync } from 'node:child_process';

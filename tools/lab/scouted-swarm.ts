@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type HarnessProcess, type SwarmHarness, ticketOf } from '../bench/kit/swarm-kit.ts';
+import { type HarnessProcess, type SwarmHarness, ticketOf } from './swarm-harness.ts';
 import type { LabHost } from './network.ts';
 
 export interface LabScout {

@@ -1,7 +1,7 @@
 // The cost model for latency and CPU time in simulations that enable it (`SimSpec.costs`). It omits TCP slow start,
 // libp2p's idle work, garbage collection, and the load itself, which runs in other processes.
 
-import { createSimRandom, RANDOM_STREAM } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM } from './random.ts';
 
 /**
  * CPU milliseconds on one thread. "Measured" values come from a complete seed node (Noise, yamux, codec, LevelDB,

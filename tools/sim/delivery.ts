@@ -1,11 +1,11 @@
-// Runs the window delivery state machines (node/delivery) on a simulated node as node/runtime does: the sender in the
+// Runs the window delivery state machines (node/core/delivery) on a simulated node as node/runtime does: the sender in the
 // event loop, and the replica in the statistics thread. Payloads have only a size. Some small swarms also merge
 // windows, so that random seeds cover the code paths of large ones.
 
 import { addNumber } from '../../node/base/number-set.ts';
 import { isLargeSwarm } from '../../node/core/config.ts';
 import type { NodeId } from '../../node/core/messages.ts';
-import { checkArrival, type DeliveryGate } from '../../node/delivery/gate.ts';
+import { checkArrival, type DeliveryGate } from '../../node/core/delivery/gate.ts';
 import {
   batchBytes,
   type DeliveryMessage,
@@ -15,20 +15,20 @@ import {
   type ProvenFrame,
   splitFrames,
   type WindowGroup,
-} from '../../node/delivery/messages.ts';
-import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/delivery/replica.ts';
-import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/delivery/replica-state.ts';
-import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/delivery/sender.ts';
-import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/delivery/status.ts';
-import { keepsLog, watchDeliveryView } from '../../node/delivery/view.ts';
-import { windowBudgetBytes } from '../../node/report/disk-estimate.ts';
-import type { NodeWindow } from '../../node/report/merge-windows.ts';
+} from '../../node/core/delivery/messages.ts';
+import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../node/core/delivery/replica.ts';
+import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/core/delivery/replica-state.ts';
+import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/core/delivery/sender.ts';
+import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/core/delivery/status.ts';
+import { keepsLog, watchDeliveryView } from '../../node/core/delivery/view.ts';
+import { windowBudgetBytes } from '../../node/results/aggregate/disk-estimate.ts';
+import type { NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import { failGuarantee } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { addRange, numbersOf, storeBatch } from './disk.ts';
 import { onStatisticsThread, syncTimeMs } from './event-loop.ts';
-import { transmit } from './network.ts';
+import { transmit } from './network/network.ts';
 import type { SimSpec } from './spec.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 

@@ -5,8 +5,8 @@
 import { addNumber, createNumberSet, type NumberSet } from '../../node/base/number-set.ts';
 import type { RestoredState } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
-import type { BatchOrigin, WindowBatch, WindowRange } from '../../node/delivery/messages.ts';
-import type { SimRandom } from './chance.ts';
+import type { BatchOrigin, WindowBatch, WindowRange } from '../../node/core/delivery/messages.ts';
+import type { SimRandom } from './random.ts';
 
 interface ReplicatedEntry {
   readonly entry: Entry;

@@ -3,9 +3,9 @@
 // crashed nodes that are meant to return restart.
 
 import { unreachable } from '../../node/base/assert.ts';
-import { mockSignCommand } from './authority.ts';
+import { mockSignCommand } from './mock-crypto.ts';
 import { forgedCommandFor, intrude } from './intruder.ts';
-import { connect, disconnect, topologyChanged } from './network.ts';
+import { connect, disconnect, topologyChanged } from './network/network.ts';
 import { crashNode, pauseNode, resumeNode, startNode } from './node-runner.ts';
 import type { FaultSpec } from './spec.ts';
 import { crashWorkers } from './workers.ts';

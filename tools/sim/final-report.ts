@@ -3,12 +3,12 @@
 
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/report/aggregate.ts';
-import { summarize } from '../../node/report/summary.ts';
-import type { Summary } from '../../node/report/summary-types.ts';
-import { isClaimWinner } from '../../node/runtime/claim-winner.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
+import type { Summary } from '../../node/results/schemas/summary-types.ts';
+import { isClaimWinner } from '../../node/runtime/statistics/claim-winner.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
-import { summaryFacts } from '../../node/runtime/run-facts.ts';
+import { summaryFacts } from '../../node/runtime/statistics/run-facts.ts';
 import type { EvaluateEffect } from './checkers/checker.ts';
 import { addRange } from './disk.ts';
 import { groupName, loadWindows, skipHistory } from './load-windows.ts';

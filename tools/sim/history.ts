@@ -3,8 +3,8 @@
 // get one realistically sized batch per second, so a new voter takes a realistic time to copy them.
 
 import type { NodeId } from '../../node/core/messages.ts';
-import type { WindowBatch } from '../../node/delivery/messages.ts';
-import { applyBatch } from '../../node/delivery/replica.ts';
+import type { WindowBatch } from '../../node/core/delivery/messages.ts';
+import { applyBatch } from '../../node/core/delivery/replica.ts';
 import { CARRIER_BYTES, REGIONS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { countGroups, HISTORY_AUTHOR, isMerging, runSender, SIGNED } from './delivery.ts';
 import { storeBatch } from './disk.ts';

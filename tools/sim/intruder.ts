@@ -3,7 +3,7 @@
 // the operator's key. Nodes must ignore all of them (P7) and keep running.
 
 import type { Entry, EntryBodies, EntryDraft, EntryKind, Gossip, OperatorCommand } from '../../node/core/messages.ts';
-import { forgeCommand, seal } from './authority.ts';
+import { forgeCommand, seal } from './mock-crypto.ts';
 import { isUp, type SimWorld } from './world.ts';
 
 /** Each intrusion uses a new identity, because an author that forks its own log is a faulty node, which P2 excludes. */

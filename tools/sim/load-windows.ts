@@ -1,8 +1,8 @@
 // Lazily derives the load in a simulated node's windows from the intervals that its workers ran (`SimWorld.runs`). It
-// follows the rules of real workers (node/worker/deltas.ts): gauges hold the value at the end of the window, and
+// follows the rules of real workers (node/runtime/worker/deltas.ts): gauges hold the value at the end of the window, and
 // starts, ends and endpoints lost with a worker are counted in the window in which they occur.
 
-import type { ErrorCount, GeneratorHealth, GroupLoad, Window } from '../../node/report/stats-types.ts';
+import type { ErrorCount, GeneratorHealth, GroupLoad, Window } from '../../node/stats/stats-types.ts';
 import type { ShardRun, SimNode, SimWindow, SimWorld } from './world.ts';
 
 const HEALTHY: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };

@@ -1,18 +1,18 @@
 // Simulates one node process: the bounded inbox, core steps, disk syncs, effects, ticks, starts, restarts and crashes.
-// The core is not stepped during a sync (as in node/runtime/loop.ts) or a pause. Under the cost model, work also waits
+// The core is not stepped during a sync (as in node/runtime/node-loop.ts) or a pause. Under the cost model, work also waits
 // while the event loop is busy (event-loop.ts).
 
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
 import { hashString } from '../../node/base/rng.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
-import { mockVerifyCommand, seal } from './authority.ts';
+import { mockVerifyCommand, seal } from './mock-crypto.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { startDelivery } from './delivery.ts';
 import { loseUnsynced, restoredFrom } from './disk.ts';
 import { createBacklog, hasWork, occupy, type SimWork, stepCostMs, syncTimeMs, takeWork } from './event-loop.ts';
-import { createGossipPeers } from './gossip-mesh.ts';
-import { connect, dropLinks, isLinked, topologyChanged } from './network.ts';
+import { createGossipPeers } from './network/gossip-mesh.ts';
+import { connect, dropLinks, isLinked, topologyChanged } from './network/network.ts';
 import { makeDurable, performEffects } from './perform.ts';
 import { sharedAssignmentOf } from './shared-assignments.ts';
 import { founderOf, witnessAloneMs } from './spec.ts';

@@ -8,7 +8,7 @@ import { EXIT_OF_REASON } from '../../node/core/lifecycle.ts';
 import type { MeetingFacts } from '../../node/plan/plan-types.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
-import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network.ts';
+import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network/network.ts';
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';
 

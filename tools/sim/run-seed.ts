@@ -2,27 +2,27 @@
 // the final state. Returns the coverage counts and any failure. A failing seed is run again with the transcript
 // enabled.
 
-import { createEventQueue } from './agenda.ts';
-import { createSimRandom, RANDOM_STREAM } from './chance.ts';
+import { createEventQueue } from './event-queue.ts';
+import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import { checkAvailability } from './checkers/availability.ts';
 import { type Checker, combineCheckers, type GuaranteeName, SimAlarm } from './checkers/checker.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
-import { checkOneCoordinator } from './checkers/promise-1.ts';
-import { checkConvergence } from './checkers/promise-2.ts';
-import { checkOneOwner } from './checkers/promise-3.ts';
-import { checkExactLoad } from './checkers/promise-4.ts';
-import { checkNothingLeft } from './checkers/promise-5.ts';
-import { checkNothingLost } from './checkers/promise-6.ts';
-import { checkOnlyInvited } from './checkers/promise-7.ts';
+import { checkOneCoordinator } from './checkers/p1-one-coordinator.ts';
+import { checkConvergence } from './checkers/p2-convergence.ts';
+import { checkOneOwner } from './checkers/p3-one-owner.ts';
+import { checkExactLoad } from './checkers/p4-exact-load.ts';
+import { checkNothingLeft } from './checkers/p5-nothing-left.ts';
+import { checkNothingLost } from './checkers/p6-nothing-lost.ts';
+import { checkOnlyInvited } from './checkers/p7-only-invited.ts';
 import { checkReport } from './checkers/report.ts';
 import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
-import { drawSpec } from './draw.ts';
+import { drawSpec } from './generate/draw-spec.ts';
 import { createBacklog, createUsage } from './event-loop.ts';
 import { heal, injectFault, submit } from './faults.ts';
-import { createGossipPeers, maintainMeshes } from './gossip-mesh.ts';
-import { createNetwork } from './network.ts';
+import { createGossipPeers, maintainMeshes } from './network/gossip-mesh.ts';
+import { createNetwork } from './network/network.ts';
 import { deliver, startNode, stepNode } from './node-runner.ts';
 import { endDeadlineMs, type NodeSpec, observerOf, type SimSpec } from './spec.ts';
 import { createTrace } from './trace.ts';

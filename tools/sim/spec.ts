@@ -1,5 +1,5 @@
 // The data that one seed expands to: nodes, network, plan, operator commands and faults. All of it is drawn before the
-// simulation starts (draw-spec.ts, draw-plan.ts, draw-faults.ts). A run is a pure function of the spec and its seed.
+// simulation starts (tools/sim/generate/draw-spec.ts, tools/sim/generate/draw-plan.ts, tools/sim/generate/draw-faults.ts). A run is a pure function of the spec and its seed.
 
 import type { Timing } from '../../node/core/config.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole } from '../../node/core/messages.ts';

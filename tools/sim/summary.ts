@@ -1,7 +1,7 @@
 // Formats the output of `npm run sim`: each failure with its replay command, and a final coverage summary.
 
 import { COUNTED } from './counts.ts';
-import type { RunSeedsResult } from './many.ts';
+import type { RunSeedsResult } from './run-seeds.ts';
 import type { SimFailure } from './run-seed.ts';
 
 export function describeFailure(failure: SimFailure, withLines: boolean): string {

@@ -2,7 +2,7 @@
 // and measures the results that matter to an operator.
 
 import type { EndReason, Entry } from '../../node/core/messages.ts';
-import { createSimRandom, RANDOM_STREAM } from './chance.ts';
+import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import type { Checker, EvaluateEffect } from './checkers/checker.ts';
 import { toTrueMs } from './clock.ts';
 import { addHistory } from './history.ts';

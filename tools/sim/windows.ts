@@ -2,7 +2,7 @@
 // clock. Numbering continues from the spool. As in the runtime, a window is written to disk before the core is
 // notified.
 
-import { followingSpan } from '../../node/report/window-span.ts';
+import { followingSpan } from '../../node/stats/window-span.ts';
 import { toNodeMs } from './clock.ts';
 import { runSender } from './delivery.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';

@@ -1,7 +1,7 @@
 // Runs `quilt-swarm target` directly from the sources, without the launcher and its runtime selection.
 
 import { flushed } from '../../node/adapters/terminal.ts';
-import { run } from '../../node/commands/target.ts';
+import { run } from '../../node/cli/commands/target.ts';
 
 const exitCode = await run(process.argv.slice(2));
 await flushed();

@@ -8,8 +8,8 @@ import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.
 import { TAG_KEYS } from '../../cloud.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
 import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
-import type { Ec2Error } from './refusals.ts';
-import { type ElasticIp, tagOf } from './shapes.ts';
+import type { Ec2Error } from './errors.ts';
+import { type ElasticIp, tagOf } from './api-types.ts';
 
 const retryCodes = [
   'InvalidInstanceID',

@@ -5,11 +5,11 @@
 // Callers pass `isOnce` for it, so it is retried only if EC2 certainly did nothing. Slow calls are reported to the
 // user. A region that has not responded for minutes gets one attempt per call, so that repeated calls fail fast.
 
-import { exponentialBackoff } from '../../../node/base/retry.ts';
-import { limitConcurrency } from '../../../node/base/turns.ts';
+import { exponentialBackoff } from '../../../node/base/backoff.ts';
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { type Ec2Error, toEc2Error } from './refusals.ts';
-import type { ActionName, Ec2Actions, SendToEc2 } from './shapes.ts';
+import { type Ec2Error, toEc2Error } from './errors.ts';
+import type { ActionName, Ec2Actions, SendToEc2 } from './api-types.ts';
 
 export type Ec2Result<Value> = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: Ec2Error };
 

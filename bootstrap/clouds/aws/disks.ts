@@ -5,8 +5,8 @@
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import { runTagFilters } from './listing.ts';
-import type { Ec2Error } from './refusals.ts';
-import type { Volume } from './shapes.ts';
+import type { Ec2Error } from './errors.ts';
+import type { Volume } from './api-types.ts';
 
 const PAGE = 500;
 const PAGES_MAX = 100;

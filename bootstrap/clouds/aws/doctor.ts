@@ -4,13 +4,13 @@
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
-import { groupNameOf } from './group.ts';
+import { groupNameOf } from './security-group.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findNetwork } from './network.ts';
-import { accountAttributes, elasticIpQuota } from './order-checks.ts';
-import { buildRunInstancesInput, ec2PlacementsOf } from './order-shape.ts';
+import { accountAttributes, elasticIpQuota } from './validate.ts';
+import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
 import { renderPolicy } from './permissions.ts';
-import { NO_NETWORK, SUBNET_HINT } from './refusals.ts';
+import { NO_NETWORK, SUBNET_HINT } from './errors.ts';
 
 const NO_VPC = 'none';
 

@@ -5,11 +5,11 @@
 // call that creates a resource must be idempotent: the caller supplies a request ID. An abort never cancels a call in
 // flight. It takes effect at the next backoff, so no resource is created unnoticed.
 
-import { exponentialBackoff } from '../../../node/base/retry.ts';
-import { limitConcurrency } from '../../../node/base/turns.ts';
+import { exponentialBackoff } from '../../../node/base/backoff.ts';
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudComponents, CloudError } from '../../cloud.ts';
-import { GCE_UNREACHABLE } from './login-file.ts';
-import { type GceApiError, gceCredentialsError, gceErrorCause, isTransientGceError, toGceError } from './refusals.ts';
+import { GCE_UNREACHABLE } from './credentials-file.ts';
+import { type GceApiError, gceCredentialsError, gceErrorCause, isTransientGceError, toGceError } from './errors.ts';
 import type { TokenSource } from './token.ts';
 
 export type GceResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: CloudError };

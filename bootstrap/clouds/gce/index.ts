@@ -18,11 +18,11 @@ import {
   type TerminateOutcome,
 } from '../../cloud.ts';
 import { isAlive, launchGceInstances } from './launch.ts';
-import { architectureOf, firewallRuleName } from './machine.ts';
-import { watchInstances } from './machine-watch.ts';
+import { architectureOf, firewallRuleName } from './instance.ts';
+import { watchInstances } from './instance-watch.ts';
 import { renderRole } from './permissions.ts';
-import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './place.ts';
-import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './surroundings.ts';
+import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
+import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
 import { checkRegion, getGceRegion, USER_DATA_BYTES_MAX, validateGceRequest, validateGceRequestOffline, zonesOf } from './validate.ts';
 
 function createGceCloud(context: GceContext): Cloud {

@@ -4,7 +4,7 @@
 // assumed to be sufficient.
 
 import type { CloudError, CloudLaunchRequest, Market } from '../../cloud.ts';
-import { diskGbOf, diskTypeOf } from './machine.ts';
+import { diskGbOf, diskTypeOf } from './instance.ts';
 
 export type Quotas = ReadonlyArray<{ readonly metric?: string; readonly limit?: number; readonly usage?: number }>;
 

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { type AccessToken, GCE_UNREACHABLE, isTransientStatus, openCredentialsFile } from './login-file.ts';
+import { type AccessToken, GCE_UNREACHABLE, isTransientStatus, openCredentialsFile } from './credentials-file.ts';
 
 /** A token that expires within this time is not used for another call. */
 const EXPIRY_MARGIN_MS = 60_000;

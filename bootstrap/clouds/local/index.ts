@@ -7,7 +7,7 @@ import { existsSync, statfsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { fail, ok } from '../../../node/base/errors.ts';
 import type { Cloud, CloudComponents, CloudError, CloudLaunchRequest, CloudType, Instance } from '../../cloud.ts';
-import { deleteProgramFiles, type LocalInstance, readLocalInstances, signalLocalInstance, startLocalInstance } from './machine.ts';
+import { deleteProgramFiles, type LocalInstance, readLocalInstances, signalLocalInstance, startLocalInstance } from './instance.ts';
 
 const FOLDER_VARIABLE = 'QUILT_LOCAL_MACHINES';
 const STATE_FOLDER = '.quilt/machines';

@@ -6,8 +6,8 @@
 // must check whether the resource exists (`findOrCreate`). An abort never cancels a call in flight; it takes effect at
 // the next backoff.
 
-import { exponentialBackoff } from '../../../node/base/retry.ts';
-import { limitConcurrency } from '../../../node/base/turns.ts';
+import { exponentialBackoff } from '../../../node/base/backoff.ts';
+import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudComponents, CloudError } from '../../cloud.ts';
 import {
   type CatalogEndpoint,
@@ -24,7 +24,7 @@ import {
   openStackErrorCause,
   parseOpenStackError,
   toOpenStackError,
-} from './refusals.ts';
+} from './errors.ts';
 
 export type OpenStackService = 'compute' | 'network' | 'image' | 'identity';
 

@@ -4,7 +4,7 @@
 // catalog is converted to the v3 form.
 
 import type { CloudComponents, CloudError } from '../../cloud.ts';
-import { type OpenStackApiError, parseOpenStackError, toOpenStackError } from './refusals.ts';
+import { type OpenStackApiError, parseOpenStackError, toOpenStackError } from './errors.ts';
 
 export interface CatalogEndpoint {
   readonly type: string;

@@ -17,15 +17,15 @@ import {
 } from '../../cloud.ts';
 import { createOpenStackApi } from './api.ts';
 import { checkOpenStackRegion } from './doctor.ts';
-import { terminateOpenStackRun } from './ending.ts';
+import { terminateOpenStackRun } from './terminate.ts';
 import { createKeystoneSessions, type KeystoneLogin, type KeystoneSessions } from './identity.ts';
-import { launchOpenStackInstances } from './launching.ts';
-import { validateOpenStackRequest, validateOpenStackRequestOffline } from './order-checks.ts';
+import { launchOpenStackInstances } from './launch.ts';
+import { validateOpenStackRequest, validateOpenStackRequestOffline } from './validate.ts';
 import { renderAccessRules } from './permissions.ts';
-import { listServers, type OpenStackContext } from './place.ts';
+import { listServers, type OpenStackContext } from './context.ts';
 import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './profiles.ts';
 import { USER_DATA_BYTES_MAX } from './server.ts';
-import { groupName, listOpenStackNetworkResources } from './surroundings.ts';
+import { groupName, listOpenStackNetworkResources } from './network-resources.ts';
 
 type OpenRegion = (
   region: string,

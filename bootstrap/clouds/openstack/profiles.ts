@@ -8,7 +8,7 @@
 
 import { fail, ok, type Problem, type Result } from '../../../node/base/errors.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { trustCaCertificate } from './authority.ts';
+import { trustCaCertificate } from './ca-certificate.ts';
 import { withNamedCloud } from './clouds-yaml.ts';
 import type { KeystoneLogin } from './identity.ts';
 

@@ -2,7 +2,7 @@
 
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import type { HostResult } from './host-call.ts';
-import { freeSpaceScript } from './host-programs.ts';
+import { freeSpaceScript } from './host-scripts.ts';
 import type { Host } from './inventory.ts';
 
 /** Resolves to null if the space suffices. An unreachable host also gives null, because the next call to it reports that failure. */

@@ -4,7 +4,7 @@
 import { machine } from 'node:os';
 import type { CloudError } from '../../cloud.ts';
 import type { HostResult } from './host-call.ts';
-import { PLATFORM_SCRIPT } from './host-programs.ts';
+import { PLATFORM_SCRIPT } from './host-scripts.ts';
 import type { Host } from './inventory.ts';
 
 /** Resolves to null if the host matches. An unreachable host also gives null: the next call to it reports that failure. */

@@ -17,7 +17,7 @@ import {
   prerequisitesScript,
   startInstanceScript,
   terminateInstancesScript,
-} from './host-programs.ts';
+} from './host-scripts.ts';
 import { type Host, type Inventory, readInventory } from './inventory.ts';
 
 /** A login takes half a second. More concurrent calls would load this computer, which also runs the seed. */

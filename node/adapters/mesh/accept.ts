@@ -3,7 +3,7 @@
 // otherwise.
 
 import { type Server, Socket } from 'node:net';
-import { loadKoffi } from '../../media/udp-linux-calls.ts';
+import { loadKoffi } from '../../protocols/media/udp/linux-calls.ts';
 import { HANDSHAKES_MAX } from './handshakes.ts';
 
 /** Up to this many inbound connections, a node avoids the cost of loading koffi. */

@@ -2,7 +2,7 @@
 // public network, whereas here every peer holds the swarm key, many nodes share one IP address, and all start in the
 // same second.
 //
-// Known pitfalls, covered by test/integration/mesh-swarm.test.ts:
+// Known pitfalls, covered by test/integration/swarm/mesh-swarm.test.ts:
 // - inboundConnectionThreshold defaults to 5 per second per host, so the seventh node that dials from one machine gets
 //   ECONNRESET.
 // - An idle stream stays open, but an idle TCP connection is closed after 2 minutes. yamux keep-alives prevent this, so
@@ -20,7 +20,7 @@ import type { ComponentLogger, Connection, ConnectionGater, Libp2p, Logger } fro
 import { tcp } from '@libp2p/tcp';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
-import { privateKeyObject, publicKeyOf } from '../../wire/ed25519.ts';
+import { privateKeyObject, publicKeyOf } from '../../base/binary/ed25519.ts';
 import { acceptService } from './accept.ts';
 import { type GossipService, gossipService } from './gossip.ts';
 import { limitHandshakes } from './handshakes.ts';

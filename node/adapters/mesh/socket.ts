@@ -5,7 +5,7 @@
 // koffi, and has no effect otherwise.
 
 import type { Socket } from 'node:net';
-import { loadKoffi } from '../../media/udp-linux-calls.ts';
+import { loadKoffi } from '../../protocols/media/udp/linux-calls.ts';
 
 const IPPROTO_TCP = 6;
 const TCP_INFO = 11;

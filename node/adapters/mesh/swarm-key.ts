@@ -12,7 +12,7 @@ interface CipherState {
   _memory?: Uint8Array;
   finalize(): void;
 }
-/** The private fields of pnet's connection. test/integration/mesh-swarm-key.test.ts fails if they change. */
+/** The private fields of pnet's connection. test/integration/swarm/mesh-swarm-key.test.ts fails if they change. */
 type Ciphers = Record<'inboundXor' | 'outboundXor', { readonly _xor: CipherState }>;
 
 /** Maximum input per cipher call, which limits the cipher's memory. */

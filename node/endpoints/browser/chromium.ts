@@ -7,9 +7,9 @@ import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { Browser, BrowserType, ConnectOverCDPTransport } from 'playwright-core';
-import { type Program, startProgram } from '../../programs/program.ts';
-import type { GroupContext } from '../endpoint.ts';
-import { startAllowlistProxy } from './gate.ts';
+import { type Program, startProgram } from '../../base/programs/program.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
+import { startAllowlistProxy } from './allowlist-proxy.ts';
 import type { BrowserOptions } from './options.ts';
 
 /** The headless shell comes first because it uses half as much CPU. */

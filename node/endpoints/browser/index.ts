@@ -3,14 +3,14 @@
 // are in options.ts, and one session is in browser-endpoint.ts.
 
 import type { Problem } from '../../base/errors.ts';
-import { missingFiles } from '../../http/link.ts';
-import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { chromiumCandidates, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
 import { type BrowserOptions, optionsSchema } from './options.ts';
 import { isWebUrl, loadSteps, stepNames } from './steps.ts';
-import { BrowserEndpoint } from './visit.ts';
+import { BrowserEndpoint } from './browser-endpoint.ts';
 
 function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
   return [

@@ -2,7 +2,7 @@
 // microphone input. Selectors use Playwright's syntax.
 
 import { z } from 'zod';
-import { durationSchema, nameSchema } from '../../plan/option-shapes.ts';
+import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
 
 const ACTIONS = ['goto', 'fill', 'click', 'wait', 'pause'] as const;
 const text = z.string().min(1);

@@ -1,10 +1,10 @@
 // Converts the cumulative statistics of a browser's peer connections into per-interval metrics, with the same formulas
 // as for protocol-level participants.
 
-import { mosOf } from '../../media/emodel.ts';
-import type { Recorder, Tags } from '../../report/stats-types.ts';
-import type { PairQuality } from '../../webrtc/types.ts';
-import { videoScore } from '../../webrtc/video-score.ts';
+import { mosOf } from '../../protocols/media/emodel.ts';
+import type { Recorder, Tags } from '../../stats/stats-types.ts';
+import type { PairQuality } from '../../protocols/webrtc/types.ts';
+import { videoScore } from '../../protocols/webrtc/video-score.ts';
 import type { PageStreamStats, StatsMessage } from './messages.ts';
 
 /** A shorter interval has too few packets and frames for a quality score. */

@@ -5,8 +5,8 @@
 import { connect } from 'node:net';
 import { z } from 'zod';
 import { networkCause } from '../../base/network-cause.ts';
-import { durationSchema } from '../../plan/option-shapes.ts';
-import type { EndpointContext, EndpointType, GroupContext } from '../endpoint.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
+import type { EndpointContext, EndpointType, GroupContext } from '../../api/endpoint.ts';
 
 const optionsSchema = z.strictObject({
   target: z.string().regex(/^[\w.-]+:\d+$/, 'expected host:port'),

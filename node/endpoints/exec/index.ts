@@ -3,10 +3,10 @@
 // manages one process.
 
 import type { Problem } from '../../base/errors.ts';
-import { mediaProblems, sippRequirementsOf } from '../../programs/sipp-scenario.ts';
-import type { MetricDeclaration } from '../../report/stats-types.ts';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
-import { createExecProcessPool, type ExecProcessPool } from './crew.ts';
+import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import { createExecProcessPool, type ExecProcessPool } from './process-pool.ts';
 import { type ExecOptions, optionsSchema } from './options.ts';
 
 /** Fraction of the grace period that the program may use before it is killed. */

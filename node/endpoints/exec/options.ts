@@ -2,7 +2,7 @@
 // protocol is defined in protocol.ts.
 
 import { z } from 'zod';
-import { durationSchema, jsonSchema } from '../../plan/option-shapes.ts';
+import { durationSchema, jsonSchema } from '../../plan/option-schemas.ts';
 
 const metricSchema = z.strictObject({
   kind: z.enum(['trend', 'counter', 'rate', 'gauge']),

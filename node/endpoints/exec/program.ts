@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
 import type { Trace } from '../../base/trace.ts';
-import { type ProgramEnd, startProgram as startProcess } from '../../programs/program.ts';
-import { type FromProgram, parseProgramLine, type ToProgram } from './contract.ts';
-import { createLineSplitter } from './lines.ts';
+import { type ProgramEnd, startProgram as startProcess } from '../../base/programs/program.ts';
+import { type FromProgram, parseProgramLine, type ToProgram } from './protocol.ts';
+import { createLineSplitter } from './line-splitter.ts';
 import type { ExecOptions } from './options.ts';
 
 export interface ExecProcess {

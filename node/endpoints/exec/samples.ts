@@ -2,8 +2,8 @@
 // are accepted. Gauges are per process: the values of all processes are summed, and the value of a process is
 // subtracted when it exits.
 
-import type { MetricKind, Recorder } from '../../report/stats-types.ts';
-import type { ExecSample } from './contract.ts';
+import type { MetricKind, Recorder } from '../../stats/stats-types.ts';
+import type { ExecSample } from './protocol.ts';
 import type { ExecOptions } from './options.ts';
 
 export interface SampleSink {

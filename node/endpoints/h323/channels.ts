@@ -3,13 +3,13 @@
 // streams outlive their channels, so that a hold does not end their measurements. Content streams open and close with
 // their channels.
 
-import type { MediaPorts } from '../../calls/media-group.ts';
-import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from '../../calls/media-options.ts';
-import type { NegotiatedStream } from '../../calls/streams.ts';
-import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../h323/control/types.ts';
-import type { MediaPort } from '../../media/engine-types.ts';
-import type { StreamOptions } from '../../media/stream-options.ts';
-import { codecsOf, streamBitsPerSecond } from '../../media/stream-scripts.ts';
+import type { MediaPorts } from '../../protocols/calls/media-group.ts';
+import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from '../../protocols/calls/media-options.ts';
+import type { NegotiatedStream } from '../../protocols/calls/streams.ts';
+import type { H323LocalMedia, LocalStream, LogicalChannel } from '../../protocols/h323/control/types.ts';
+import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
+import type { StreamOptions } from '../../protocols/media/stream-options.ts';
+import { codecsOf, streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import type { H323Options } from './options.ts';
 
 /** Call rates are multiples of an ISDN B channel. */

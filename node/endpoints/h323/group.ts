@@ -2,16 +2,16 @@
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
 import { hostOf, uriHost } from '../../base/host-port.ts';
-import { prepareMedia, resolveHost } from '../../calls/media-group.ts';
-import { createCallSeries, createRequestSeries, recordStackCount } from '../../calls/metrics.ts';
-import { CallParticipant } from '../../calls/participant.ts';
-import { addressText } from '../../h323/addresses.ts';
-import { createH323Stack } from '../../h323/stack.ts';
-import type { H323Address, H323Timers } from '../../h323/types.ts';
-import type { EndpointFactory, GroupContext } from '../endpoint.ts';
+import { prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
+import { createCallSeries, createRequestSeries, recordStackCount } from '../../protocols/calls/metrics.ts';
+import { CallParticipant } from '../../protocols/calls/participant.ts';
+import { addressText } from '../../protocols/h323/addresses.ts';
+import { createH323Stack } from '../../protocols/h323/stack.ts';
+import type { H323Address, H323Timers } from '../../protocols/h323/types.ts';
+import type { EndpointFactory, GroupContext } from '../../api/endpoint.ts';
 import { createOffers } from './channels.ts';
 import { compileH323, h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
-import type { H323HostPort } from './dialling.ts';
+import type { H323HostPort } from './dial-string.ts';
 import type { H323Options } from './options.ts';
 import { type H323Group, RoomSystem } from './room-system.ts';
 

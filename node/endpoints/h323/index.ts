@@ -4,15 +4,15 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
-import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
-import { callMetrics, registerMetrics, requestMetrics } from '../../calls/metrics.ts';
-import { callOnce } from '../../calls/once.ts';
-import { mediaMetrics } from '../../media/metrics.ts';
-import { streamBitsPerSecond } from '../../media/stream-scripts.ts';
+import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
+import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
+import { callOnce } from '../../protocols/calls/once.ts';
+import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
-import type { EndpointType, ValidationEnvironment } from '../endpoint.ts';
+import type { EndpointType, ValidationEnvironment } from '../../api/endpoint.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
-import { aliasOf, parseCallee } from './dialling.ts';
+import { aliasOf, parseCallee } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';
 
 /** Call rate limits: one B channel, and the highest H.263 bitrate that H.245 can signal. */

@@ -2,11 +2,11 @@
 // media ports, and it places and accepts calls for `CallParticipant`.
 
 import type { Clock } from '../../base/clock.ts';
-import type { MediaPorts } from '../../calls/media-group.ts';
-import { type RegistrationBinder, RegistrationManager } from '../../calls/registering.ts';
-import { CallStreams } from '../../calls/streams.ts';
-import { renderOrReport, reportCallError } from '../../calls/telling.ts';
-import type { CallSignaling, IncomingCallHandler } from '../../calls/types.ts';
+import type { MediaPorts } from '../../protocols/calls/media-group.ts';
+import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
+import { CallStreams } from '../../protocols/calls/streams.ts';
+import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
+import type { CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import type {
   H323Address,
   H323Alias,
@@ -15,12 +15,12 @@ import type {
   H323Registration,
   H323Stack,
   H323Terminal,
-} from '../../h323/types.ts';
+} from '../../protocols/h323/types.ts';
 import type { Template } from '../../plan/template.ts';
-import type { EndpointContext } from '../endpoint.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { CompiledH323 } from './compile.ts';
-import { aliasOf, type H323HostPort, parseCallee } from './dialling.ts';
-import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './line.ts';
+import { aliasOf, type H323HostPort, parseCallee } from './dial-string.ts';
+import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import { IDENTIFIER_LENGTH_MAX } from './options.ts';
 
 const PORT_MAX = 65_535;

@@ -2,8 +2,8 @@
 // Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
-import { streamFields } from '../../hls/options.ts';
-import { hookCallSchema } from '../../plan/call-shape.ts';
+import { streamFields } from '../../protocols/hls/options.ts';
+import { hookCallSchema } from '../../plan/http-call-schema.ts';
 
 export const optionsSchema = z.strictObject({
   ...streamFields,

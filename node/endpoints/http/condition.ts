@@ -3,7 +3,7 @@
 // tests.
 
 import { z } from 'zod';
-import { regexSchema } from '../../plan/option-shapes.ts';
+import { regexSchema } from '../../plan/option-schemas.ts';
 import { compileTemplate, type TemplateValues } from '../../plan/template.ts';
 
 const COMPARISONS = ['equals', 'contains', 'matches', 'above', 'below', 'exists'] as const;

@@ -6,13 +6,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
-import { requestFilesOf } from '../../http/bodies.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles, type ScenarioFileAccess } from '../../http/link.ts';
-import { createHttpTransport } from '../../http/transport.ts';
-import { splitUrl } from '../../http/url.ts';
-import { BODY_KEYS } from '../../plan/call-shape.ts';
-import type { ThinkTime } from '../../plan/option-shapes.ts';
-import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles, type ScenarioFileAccess } from '../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
+import { splitUrl } from '../../protocols/http/url.ts';
+import { BODY_KEYS } from '../../plan/http-call-schema.ts';
+import type { ThinkTime } from '../../plan/option-schemas.ts';
+import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import { compileJourney, requestNames, requestsOf } from './compile.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { createSocketMetrics, httpMetrics } from './metrics.ts';
@@ -20,7 +20,7 @@ import { journeyOnce } from './once.ts';
 import { type HttpOptions, type JourneyStepOptions, optionsSchema } from './options.ts';
 import { callsIn } from './program.ts';
 
-/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/http-rate.ts. */
+/** Millicores per request per second, and for an idle endpoint. Measured with tools/bench/web/http-rate.ts. */
 const MILLICORES_PER_REQUEST = 0.02;
 const MILLICORES_IDLE = 0.02;
 /** Assumed request rate of an endpoint without think times, which sends as fast as the target responds. */

@@ -3,12 +3,12 @@
 // http_req_service is measured from sending and corresponds to k6's http_req_duration. The duration is tagged by name,
 // method and status, and its phases only by name.
 
-import type { RequestMetrics } from '../../http/call.ts';
-import { redirectedRequest } from '../../http/redirect.ts';
-import type { SocketMetrics } from '../../http/sockets.ts';
-import type { HttpResponse, SplitUrl } from '../../http/types.ts';
-import { isLoginPage, REDIRECTED } from '../../report/redirect-remarks.ts';
-import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
+import type { RequestMetrics } from '../../protocols/http/compile-request.ts';
+import { redirectedRequest } from '../../protocols/http/redirect.ts';
+import type { SocketMetrics } from '../../protocols/http/transport/sockets.ts';
+import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
+import { isLoginPage, REDIRECTED } from '../../results/summary/redirect-notes.ts';
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 
 const DESTINATION_LENGTH_MAX = 120;
 /** Maximum distinct redirect destinations recorded per request. */

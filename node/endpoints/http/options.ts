@@ -3,8 +3,8 @@
 // nested to any depth.
 
 import { z } from 'zod';
-import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/call-shape.ts';
-import { durationSchema, headersSchema, statusesSchema, thinkSchema } from '../../plan/option-shapes.ts';
+import { authSchema, BODY_KEYS, callFields, linkFields, methodSchema, stepFields, validateCall } from '../../plan/http-call-schema.ts';
+import { durationSchema, headersSchema, statusesSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { conditionSchema } from './condition.ts';
 
 /** A limit for readability. The generator could handle more. */

@@ -7,9 +7,9 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import type { Problem } from '../../base/errors.ts';
 import { createRng } from '../../base/rng.ts';
-import type { MediaPort } from '../../media/engine-types.ts';
-import { createMediaSeries, mediaMetrics } from '../../media/metrics.ts';
-import { acquireEngine } from '../../media/shared-engine.ts';
+import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
+import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
+import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
 import {
   checkStreamFiles,
   codecsOf,
@@ -17,9 +17,9 @@ import {
   scriptsOf,
   streamBitsPerSecond,
   streamPacketsPerSecond,
-} from '../../media/stream-scripts.ts';
+} from '../../protocols/media/stream-scripts.ts';
 import { compileTemplate } from '../../plan/template.ts';
-import type { EndpointFactory, EndpointType, GroupContext } from '../endpoint.ts';
+import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 

@@ -3,11 +3,11 @@
 
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
-import { describeSilence } from '../../calls/telling.ts';
-import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../media/engine-types.ts';
-import { type PacketScript, scriptBitsPerSecond } from '../../media/packet-script.ts';
+import { describeSilence } from '../../protocols/calls/error-reporting.ts';
+import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
+import { type PacketScript, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
 import type { Template } from '../../plan/template.ts';
-import type { Endpoint, EndpointContext } from '../endpoint.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { RtpOptions } from './options.ts';
 
 export interface CompiledStream {

@@ -3,14 +3,14 @@
 
 import { isIP } from 'node:net';
 import { uriHost } from '../../base/host-port.ts';
-import type { CallGroup } from '../../calls/conversation.ts';
-import { type MediaGroup, prepareMedia, resolveHost } from '../../calls/media-group.ts';
-import { recordStackCount } from '../../calls/metrics.ts';
-import { createSipStack } from '../../sip/stack.ts';
-import type { SipStack } from '../../sip/types.ts';
-import type { GroupContext } from '../endpoint.ts';
+import type { CallGroup } from '../../protocols/calls/conversation.ts';
+import { type MediaGroup, prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
+import { recordStackCount } from '../../protocols/calls/metrics.ts';
+import { createSipStack } from '../../protocols/sip/stack.ts';
+import type { SipStack } from '../../protocols/sip/types.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
 import { type CompiledSip, compileSip } from './compile.ts';
-import type { SipCallAdapter } from './line.ts';
+import type { SipCallAdapter } from './call-adapter.ts';
 import { createSipSeries, type SipSeries } from './metrics.ts';
 import type { SipOptions } from './options.ts';
 

@@ -4,11 +4,11 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
-import { callMillicores, callUplinkBps, checkCallMedia } from '../../calls/media-options.ts';
-import { callOnce } from '../../calls/once.ts';
-import { CallParticipant } from '../../calls/participant.ts';
-import { mediaMetrics } from '../../media/metrics.ts';
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
+import { callOnce } from '../../protocols/calls/once.ts';
+import { CallParticipant } from '../../protocols/calls/participant.ts';
+import { mediaMetrics } from '../../protocols/media/metrics.ts';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { sipSignalingMetrics } from './metrics.ts';

@@ -9,8 +9,8 @@ import {
   type RequestSeries,
   registerMetrics,
   requestMetrics,
-} from '../../calls/metrics.ts';
-import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
+} from '../../protocols/calls/metrics.ts';
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 
 export const sipSignalingMetrics: readonly MetricDeclaration[] = [
   ...registerMetrics('sip', { answer: 'its 200 response, including challenges', request: 'REGISTER' }),

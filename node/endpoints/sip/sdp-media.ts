@@ -2,12 +2,12 @@
 // sdp-negotiate.ts; this file keeps the last local description and applies the result to the streams.
 
 import type { Rng } from '../../base/rng.ts';
-import { type MediaGroup, type MediaPorts, resolveHost } from '../../calls/media-group.ts';
-import { type CallOwner, CallStreams } from '../../calls/streams.ts';
-import type { SrtpKey } from '../../media/engine-types.ts';
-import { parseSdp, type SessionDescription, writeSdp } from '../../wire/sdp.ts';
-import { answerOffer, applyAnswer, type SdpMediaOutcome } from '../../wire/sdp-negotiate.ts';
-import { type LocalMedia, type LocalSession, makeOffer, onHold, receives, sends } from '../../wire/sdp-offer.ts';
+import { type MediaGroup, type MediaPorts, resolveHost } from '../../protocols/calls/media-group.ts';
+import { type CallOwner, CallStreams } from '../../protocols/calls/streams.ts';
+import type { SrtpKey } from '../../protocols/media/engine/engine-types.ts';
+import { parseSdp, type SessionDescription, writeSdp } from '../../protocols/media/sdp/sdp.ts';
+import { answerOffer, applyAnswer, type SdpMediaOutcome } from '../../protocols/media/sdp/sdp-negotiate.ts';
+import { type LocalMedia, type LocalSession, makeOffer, onHold, receives, sends } from '../../protocols/media/sdp/sdp-offer.ts';
 
 const KEY_BYTES = 30;
 

@@ -3,10 +3,10 @@
 // one process. statistics.ts reads SIPp's measurements, and outcome.ts interprets its exit.
 
 import type { Problem } from '../../base/errors.ts';
-import { mediaProblems, sippRequirementsOf } from '../../programs/sipp-scenario.ts';
-import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../endpoint.ts';
+import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
-import { createSippProcessPool } from './fleet.ts';
+import { createSippProcessPool } from './process-pool.ts';
 import { fieldCountOf, readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
 import { isFile, optionsSchema, type SippOptions } from './options.ts';

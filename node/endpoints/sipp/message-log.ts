@@ -1,7 +1,7 @@
 // Converts the file that SIPp writes with -trace_msg into trace events.
 
 import type { Trace, TraceDirection } from '../../base/trace.ts';
-import { traceSipText } from '../../sip/trace.ts';
+import { traceSipText } from '../../protocols/sip/trace.ts';
 import { createFileTail, type FileTail } from './tail.ts';
 
 export const MESSAGES_FILE = 'messages.log';

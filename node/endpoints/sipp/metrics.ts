@@ -1,6 +1,6 @@
 // Metrics of the `sipp` type: SIPp's counters and timings, aggregated over its processes.
 
-import type { MetricDeclaration } from '../../report/stats-types.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
 
 export const sippMetrics: readonly MetricDeclaration[] = [
   { name: 'sipp_calls', kind: 'counter', unit: 'count', help: 'calls that SIPp started' },

@@ -2,7 +2,7 @@
 // rate. Other SIPp features are available through `args`, except for the flags that command.ts reserves.
 
 import { z } from 'zod';
-import { durationSchema } from '../../plan/option-shapes.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
 
 /** Files must be written as ./relative/paths, so that they are distributed with the scenario. */
 const fileSchema = z.string().regex(/^\.{1,2}\/./, 'expected ./file, relative to the scenario');

@@ -2,7 +2,7 @@
 // failed call or an unreadable scenario, and 255 either a lost TCP connection or an internal error. The statistics and
 // SIPp's error output tell these cases apart.
 
-import type { ProgramEnd } from '../../programs/program.ts';
+import type { ProgramEnd } from '../../base/programs/program.ts';
 
 export interface SippExitError {
   readonly side: 'target' | 'generator';

@@ -2,7 +2,7 @@
 // are cumulative, so a late row loses nothing. The response time file has one row per measurement. Malformed rows are
 // skipped, because a file may end mid-row.
 
-import type { Recorder } from '../../report/stats-types.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
 
 /** Maps SIPp's failed-call columns to error causes. */
 const CAUSES: Readonly<Record<string, string>> = {

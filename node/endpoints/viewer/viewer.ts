@@ -2,13 +2,13 @@
 // endpoint leaves or the stream ends, and then the `after` requests. The viewer has joined when playback starts. Losing
 // the socket does not stop playback.
 
-import { type HlsViewerGroup, PlaybackSession } from '../../hls/watching.ts';
-import { HttpSession } from '../../http/caller.ts';
-import { createCookieJar } from '../../http/cookies.ts';
-import { performRequestSteps, type RequestStep } from '../../http/steps.ts';
-import type { WebSocketSessionContext } from '../../websocket/session.ts';
-import { ReconnectingSocket, type SocketGroup } from '../../websocket/staying.ts';
-import type { Endpoint, EndpointContext, LeaveReason } from '../endpoint.ts';
+import { type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
+import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
+import type { Endpoint, EndpointContext, LeaveReason } from '../../api/endpoint.ts';
 
 export interface ViewerGroup {
   readonly audience: HlsViewerGroup;

@@ -2,11 +2,11 @@
 // exist.
 
 import type { Problem } from '../../base/errors.ts';
-import { requestFilesOf } from '../../http/bodies.ts';
-import { connectionSettingsProblems, missingFiles } from '../../http/link.ts';
-import type { ValidationEnvironment } from '../endpoint.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
-import { publishedKindsOf } from './role.ts';
+import { publishedKindsOf } from './publish-subscribe.ts';
 
 export function checkWebrtcOptions(options: WebrtcOptions, facts: ValidationEnvironment): Problem[] {
   const { signaling, signalingOptions } = webrtcBehaviorOf(options);

@@ -2,7 +2,7 @@
 // 4.6; RFC 8288), and credentials and candidates in SDP fragments (RFC 8840). The functions are pure and accept any
 // input.
 
-import type { IceServer } from '../../webrtc/link/types.ts';
+import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { TrickleCandidate } from './trickle.ts';
 
 const LINK_CHARACTERS_MAX = 8_192;

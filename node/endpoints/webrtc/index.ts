@@ -3,15 +3,15 @@
 // module.
 
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
-import { peerMetrics } from '../../webrtc/metrics.ts';
-import { createWorstPairs } from '../../webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../endpoint.ts';
+import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
+import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';
 import { optionsSchema, type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { WebrtcParticipant } from './participant.ts';
-import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './role.ts';
+import { packetsReceivedPerS, packetsSentPerS, publishedKindsOf, sentBps } from './publish-subscribe.ts';
 import { targetsOf } from './targets.ts';
 
 /** CPU cost in millicores of one packet per second (sent or received), and of signaling, consent checks and RTCP. */

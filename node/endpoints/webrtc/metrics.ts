@@ -1,7 +1,7 @@
 // Metrics for WebRTC signaling, visits, speaker turns and data messages. The peer connection metrics are declared with
 // the WebRTC stack.
 
-import type { MetricDeclaration, Recorder } from '../../report/stats-types.ts';
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 
 export const visitMetrics: readonly MetricDeclaration[] = [
   {

@@ -3,14 +3,14 @@
 
 import { z } from 'zod';
 import { assert } from '../../base/assert.ts';
-import { hookCallSchema, linkFields } from '../../plan/call-shape.ts';
-import { percentageSchema } from '../../plan/option-shapes.ts';
-import { scan } from '../../runtime/registry-scan.ts';
-import { parseIceServerUrl } from '../../webrtc/link/candidate.ts';
-import type { PublishProfile } from '../../webrtc/types.ts';
-import { reconnectSchema } from '../../websocket/options.ts';
-import { publishProfileOf, publishSchema, type Subscription, subscribeSchema, subscriptionOf } from './role.ts';
-import { periodSchema } from './shapes.ts';
+import { hookCallSchema, linkFields } from '../../plan/http-call-schema.ts';
+import { percentageSchema } from '../../plan/option-schemas.ts';
+import { scan } from '../../api/registry-scan.ts';
+import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
+import type { PublishProfile } from '../../protocols/webrtc/types.ts';
+import { reconnectSchema } from '../../protocols/websocket/options.ts';
+import { publishProfileOf, publishSchema, type Subscription, subscribeSchema, subscriptionOf } from './publish-subscribe.ts';
+import { periodSchema } from './schemas.ts';
 import type { SignalingCapabilities, SignalingProtocol } from './types.ts';
 
 const signalingProtocols = (await scan('signalling')).map(({ file, module }) => {

@@ -2,7 +2,7 @@
 // which media usually comes.
 
 import { hostPortOf } from '../../base/host-port.ts';
-import { formatIceAddress, parseIceServerUrl } from '../../webrtc/link/candidate.ts';
+import { formatIceAddress, parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 
 export function iceTargetOf(url: string): string {

@@ -6,15 +6,15 @@
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
-import type { CompiledRequest } from '../../http/call.ts';
-import type { CallOptions } from '../../plan/call-shape.ts';
-import type { IceServer } from '../../webrtc/link/types.ts';
-import type { PublishProfileName } from '../../webrtc/profiles.ts';
-import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../webrtc/types.ts';
-import type { SignalingClient } from './dialogue.ts';
-import type { DataEnvelope } from './messages.ts';
-import type { Subscription } from './role.ts';
-import type { SpeakerTurns } from './turns.ts';
+import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
+import type { CallOptions } from '../../plan/http-call-schema.ts';
+import type { IceServer } from '../../protocols/webrtc/link/types.ts';
+import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
+import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import type { SignalingClient } from './signaling-client.ts';
+import type { DataEnvelope } from './data-messages.ts';
+import type { Subscription } from './publish-subscribe.ts';
+import type { SpeakerTurns } from './speaker-turns.ts';
 
 export interface SignalingProtocol<Options = unknown> {
   readonly name: string;

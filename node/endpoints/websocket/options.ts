@@ -2,8 +2,8 @@
 // after it, and reconnection. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
-import { hookCallSchema } from '../../plan/call-shape.ts';
-import { connectionFields, reconnectSchema, sessionFields } from '../../websocket/options.ts';
+import { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';
 
 export const optionsSchema = z.strictObject({
   ...connectionFields,

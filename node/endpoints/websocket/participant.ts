@@ -1,14 +1,14 @@
 // One session of a `websocket` endpoint: the `before` requests, the WebSocket connection with its reconnections, and
 // the `after` requests.
 
-import { HttpSession } from '../../http/caller.ts';
-import { type CookieJar, createCookieJar } from '../../http/cookies.ts';
-import { performRequestSteps, type RequestStep } from '../../http/steps.ts';
-import type { HttpTransport } from '../../http/transport.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
+import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { TemplateValues } from '../../plan/template.ts';
-import { ReconnectingSocket, type SocketGroup } from '../../websocket/staying.ts';
-import { CLOSE_GRACE_FRACTION } from '../../websocket/visit.ts';
-import type { Endpoint, EndpointContext } from '../endpoint.ts';
+import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
+import { CLOSE_GRACE_FRACTION } from '../../protocols/websocket/connection-attempt.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 
 export interface WebSocketEndpointGroup {
   readonly socketGroup: SocketGroup;

@@ -2,7 +2,7 @@
 // AWS SDK, and provides an independent parser for the mock's responses. Its signature is well-formed but not valid. As
 // in the SDK, an error's name is the AWS error code.
 
-import type { OnProviderTime, SendToEc2 } from '../../../bootstrap/clouds/aws/shapes.ts';
+import type { OnProviderTime, SendToEc2 } from '../../../bootstrap/clouds/aws/api-types.ts';
 
 export interface MinimalEc2ClientInit {
   readonly url: string;

@@ -9,7 +9,7 @@ import type { Cloud, CloudComponents, Instance } from '../../../bootstrap/cloud.
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { CloudHarness } from '../../compliance/cloud.ts';
 import { until } from '../until.ts';
-import { typeNamed } from './openstack-lab.ts';
+import { typeNamed } from './openstack-harness.ts';
 
 export const REAL_REGION = process.env.QUILT_TEST_OPENSTACK_REGION;
 const TIMEOUT_MS = 100_000;

@@ -5,8 +5,8 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
-import { needsCapability } from '../parts.ts';
+import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import { needsCapability } from '../prerequisites.ts';
 import { freePort } from '../peers/ports.ts';
 import { until } from '../until.ts';
 

@@ -16,8 +16,8 @@ import type {
   RerunView,
   RunRow,
   ScenarioRow,
-} from '../../../tools/console/protocol.ts';
-import type { Catapult, PlanInput } from '../../../tools/console/server/catapult.ts';
+} from '../../../node/console/protocol.ts';
+import type { Catapult, PlanInput } from '../../../node/console/server/catapult.ts';
 import { createDemoFeed } from './feed.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,6 +1,6 @@
 // Faults of the simulated swarm: one for each state that the page displays differently.
 
-import type { FaultRow } from '../../../tools/console/protocol.ts';
+import type { FaultRow } from '../../../node/console/protocol.ts';
 
 export function demoFaults(hostile: string): FaultRow[] {
   const row = (type: string, text: string, state: FaultRow['state'], more: Partial<FaultRow>): FaultRow => ({

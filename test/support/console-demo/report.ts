@@ -1,6 +1,6 @@
 // Generates the summary of the demo run.
 
-import type { GroupSummary, MetricValues, Summary } from '../../../node/report/summary-types.ts';
+import type { GroupSummary, MetricValues, Summary } from '../../../node/results/schemas/summary-types.ts';
 import { type DemoInit, demoEvents, demoGroups, noise } from './events.ts';
 
 const trend = (count: number, baseMs: number): MetricValues => ({

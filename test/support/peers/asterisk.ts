@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cachedDebian, type DebianRecipe, debianFolder } from '../../../tools/lab/boot/debian.ts';
-import { needFor, type Prerequisite } from '../parts.ts';
+import { needFor, type Prerequisite } from '../prerequisites.ts';
 import { declarePrograms, withMachinePath } from '../program-gate.ts';
 import { startDaemon, whenReady } from './daemon.ts';
 import { freePort } from './ports.ts';

@@ -12,15 +12,15 @@ import { text } from 'node:stream/consumers';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { endpointType } from '../../../node/endpoints/browser/index.ts';
-import type { EndpointContext } from '../../../node/endpoints/endpoint.ts';
-import { seriesLabel } from '../../../node/report/series.ts';
-import { createStatistics, type Statistics } from '../../../node/report/stats.ts';
-import { openPeers } from '../../../node/webrtc/peers.ts';
-import { PUBLISH_PROFILES } from '../../../node/webrtc/profiles.ts';
-import type { RtcVideoCodec } from '../../../node/wire/pictures/types.ts';
-import { createAdmission } from '../../../node/worker/targets.ts';
-import { createTimers } from '../../../node/worker/timers.ts';
-import { NAMESPACE_ADDRESS } from '../own-network.ts';
+import type { EndpointContext } from '../../../node/api/endpoint.ts';
+import { seriesLabel } from '../../../node/stats/series.ts';
+import { createStatistics, type Statistics } from '../../../node/stats/stats.ts';
+import { openPeers } from '../../../node/protocols/webrtc/peers.ts';
+import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
+import type { RtcVideoCodec } from '../../../node/protocols/media/codec/video/types.ts';
+import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
+import { createTimers } from '../../../node/runtime/worker/timers.ts';
+import { NAMESPACE_ADDRESS } from '../faults/network-namespace.ts';
 import { until } from '../until.ts';
 
 export interface CallInit {

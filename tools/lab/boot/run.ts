@@ -10,7 +10,7 @@ import { childEnvironment } from '../../../node/adapters/environment.ts';
 import { err, out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { baseDebian, missingForBoots, SUITES } from './base.ts';
-import { inIsolatedNetwork } from './own-network.ts';
+import { inIsolatedNetwork } from './isolated-network.ts';
 
 const rootPath = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -35,7 +35,7 @@ function main(): number {
   }
   out('preparing the Debian base image; the first build takes a minute');
   const base = baseDebian(suite);
-  const tests = positionals.length > 0 ? positionals : ['test/integration/boot'];
+  const tests = positionals.length > 0 ? positionals : ['test/integration/cloud/boot'];
   const vitest = [
     process.execPath,
     join(rootPath, 'node_modules/vitest/vitest.mjs'),

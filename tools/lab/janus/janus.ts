@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createVethLink, missingForVethLink } from './cable.ts';
+import { createVethLink, missingForVethLink } from './veth-link.ts';
 import { ADMIN_PORT, ADMIN_SECRET, janusConfigFiles, SOCKET_PORT } from './configuration.ts';
 
 export interface Janus {

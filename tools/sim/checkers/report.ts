@@ -3,8 +3,8 @@
 // missing. Totals must equal what ran minus the gaps, and every uncounted window must be in a gap. A run that delivered
 // everything must have no further reasons.
 
-import type { Summary } from '../../../node/report/summary-types.ts';
-import { type GroundTruth, type GroupGroundTruth, groundTruthOf, loadSpan, STEP_MS } from '../account.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { type GroundTruth, type GroupGroundTruth, groundTruthOf, loadSpan, STEP_MS } from '../ground-truth.ts';
 import { finalReport } from '../final-report.ts';
 import { isUnknownToSwarm, type SimNode, type SimWorld } from '../world.ts';
 import { type Checker, type EvaluateEffect, failGuarantee } from './checker.ts';

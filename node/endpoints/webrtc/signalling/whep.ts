@@ -1,7 +1,7 @@
 // Signaling `whep` (draft-ietf-wish-whep): a viewer of one stream.
 
 import { type HttpSessionOptions, httpSessionSchema, prepareHttpSessions } from '../http-session.ts';
-import { PUBLISHERS_MAX } from '../role.ts';
+import { PUBLISHERS_MAX } from '../publish-subscribe.ts';
 import type { SignalingProtocol } from '../types.ts';
 
 export const signalling: SignalingProtocol<HttpSessionOptions> = {

@@ -1,7 +1,7 @@
 // Signaling `whip` (RFC 9725): publishes one stream, as an encoder does.
 
 import { type HttpSessionOptions, httpSessionSchema, prepareHttpSessions } from '../http-session.ts';
-import { TRACK_KINDS } from '../role.ts';
+import { TRACK_KINDS } from '../publish-subscribe.ts';
 import type { SignalingProtocol } from '../types.ts';
 
 export const signalling: SignalingProtocol<HttpSessionOptions> = {

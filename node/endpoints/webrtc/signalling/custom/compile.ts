@@ -1,13 +1,13 @@
 // Compiles the steps of custom signaling once per group.
 
 import { z } from 'zod';
-import type { CompiledRequest } from '../../../../http/call.ts';
-import { compileCapture, type ResponseCapture } from '../../../../http/checks.ts';
-import { urlEscape } from '../../../../plan/filters.ts';
+import type { CompiledRequest } from '../../../../protocols/http/compile-request.ts';
+import { compileCapture, type ResponseCapture } from '../../../../protocols/http/checks.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
-import { compileWebsocket, type MessageMatcher } from '../../../../websocket/compile.ts';
-import { connectionFields, type MessageCondition, sessionFields } from '../../../../websocket/options.ts';
-import { receiveCountsOf } from '../../role.ts';
+import { compileWebsocket, type MessageMatcher } from '../../../../protocols/websocket/compile.ts';
+import { connectionFields, type MessageCondition, sessionFields } from '../../../../protocols/websocket/options.ts';
+import { receiveCountsOf } from '../../publish-subscribe.ts';
 import type { SignalingGroup } from '../../types.ts';
 import { allSteps, type CustomSignalingOptions, type CustomStepOptions, stepUsesVariable } from './options.ts';
 

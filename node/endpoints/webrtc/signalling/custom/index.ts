@@ -1,6 +1,6 @@
 // Signaling `custom`: any protocol, described in the scenario as HTTP calls and WebSocket messages.
 
-import { PUBLISHERS_MAX, TRACK_KINDS } from '../../role.ts';
+import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
 import type { SignalingProtocol } from '../../types.ts';
 import { compileCustomSignaling } from './compile.ts';
 import { allSteps, type CustomSignalingOptions, checkCustomSignaling, customSignalingSchema } from './options.ts';

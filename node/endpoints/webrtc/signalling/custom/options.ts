@@ -3,10 +3,10 @@
 
 import { z } from 'zod';
 import type { Problem } from '../../../../base/errors.ts';
-import { callFields, validateCall } from '../../../../plan/call-shape.ts';
+import { callFields, validateCall } from '../../../../plan/http-call-schema.ts';
 import { compileTemplate } from '../../../../plan/template.ts';
-import { connectionFields, messageConditionSchema } from '../../../../websocket/options.ts';
-import { httpUrlSchema, periodSchema, socketUrlSchema } from '../../shapes.ts';
+import { connectionFields, messageConditionSchema } from '../../../../protocols/websocket/options.ts';
+import { httpUrlSchema, periodSchema, socketUrlSchema } from '../../schemas.ts';
 
 const { name, json, text, captures, method, query, form, auth, retries, expect, checks, headers } = callFields;
 const httpCallFields = { method, query, form, auth, retries, expect, checks, headers: headers.unwrap().optional() };

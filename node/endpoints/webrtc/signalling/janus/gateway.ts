@@ -1,8 +1,8 @@
 // Client for the Janus core API on one WebSocket. It keeps the session alive, matches responses to requests by
 // transaction, and routes events to their handles.
 
-import type { PendingRequest, SignalingClient } from '../../dialogue.ts';
-import { VisitError, visitTargetError } from '../../fault.ts';
+import type { PendingRequest, SignalingClient } from '../../signaling-client.ts';
+import { VisitError, visitTargetError } from '../../visit-error.ts';
 import { type JanusMessage, parseJanusMessage } from './messages.ts';
 
 export interface JanusRequest {

@@ -1,8 +1,8 @@
 // A Janus plugin handle and its peer connection. Offers and answers travel with plugin requests, while candidates and
 // hang-ups use the core API.
 
-import type { Peer } from '../../../../webrtc/types.ts';
-import { requireDescription, visitTargetError } from '../../fault.ts';
+import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import { requireDescription, visitTargetError } from '../../visit-error.ts';
 import { TrickleBuffer } from '../../trickle.ts';
 import type { OpenPeerOptions, SignalingGroup, SignalingHost } from '../../types.ts';
 import type { JanusGateway, JanusRequestOptions } from './gateway.ts';

@@ -1,6 +1,6 @@
 // Signaling `janus`: opens a session on the Janus WebSocket API (gateway.ts) and joins through one of four plugins.
 
-import { urlEscape } from '../../../../plan/filters.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileTemplate, type Template } from '../../../../plan/template.ts';
 import type { SignalingGroup, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
 import { JanusGateway } from './gateway.ts';

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { parseJson } from '../../../../base/json-path.ts';
-import { visitTargetError } from '../../fault.ts';
+import { visitTargetError } from '../../visit-error.ts';
 
 const id = z.union([z.number(), z.string()]);
 const text = z.string().optional();

@@ -1,8 +1,8 @@
 // Schema of `janus:`, and the capabilities of each plugin.
 
 import { z } from 'zod';
-import { PUBLISHERS_MAX, TRACK_KINDS } from '../../role.ts';
-import { socketUrlSchema } from '../../shapes.ts';
+import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
+import { socketUrlSchema } from '../../schemas.ts';
 import type { SignalingCapabilities } from '../../types.ts';
 
 export const janusSchema = z

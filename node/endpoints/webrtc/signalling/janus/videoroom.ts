@@ -2,8 +2,8 @@
 // publishers and publishes. A second handle carries all subscriptions, and Janus sends a new offer whenever they
 // change.
 
-import { visitTargetError } from '../../fault.ts';
-import { publishedKindsOf } from '../../role.ts';
+import { visitTargetError } from '../../visit-error.ts';
+import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
 import { JanusHandle, type JanusPlugin, type JanusPluginInit } from './handle.ts';
 import type { JanusMember, JanusMessage, JanusPluginData } from './messages.ts';

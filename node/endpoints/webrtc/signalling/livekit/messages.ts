@@ -1,10 +1,10 @@
 // Pure helpers for LiveKit messages: track announcements, user data packets, and the mapping of m-lines to participants.
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
-import type { PublishProfile } from '../../../../webrtc/types.ts';
-import { visitTargetError } from '../../fault.ts';
+import type { PublishProfile } from '../../../../protocols/webrtc/types.ts';
+import { visitTargetError } from '../../visit-error.ts';
 import { sdpAttributeValues } from '../../http-fields.ts';
-import type { DataEnvelope } from '../../messages.ts';
+import type { DataEnvelope } from '../../data-messages.ts';
 import type * as definitions from './protocol.ts';
 
 export type LivekitProtocol = typeof definitions;

@@ -13,11 +13,11 @@ import type {
 } from '@livekit/protocol';
 import { getAtJsonPath, parseJson } from '../../../../base/json-path.ts';
 import type { Template } from '../../../../plan/template.ts';
-import type { IceServer } from '../../../../webrtc/link/types.ts';
-import type { Peer } from '../../../../webrtc/types.ts';
-import type { PendingRequest } from '../../dialogue.ts';
-import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../fault.ts';
-import { publishedKindsOf } from '../../role.ts';
+import type { IceServer } from '../../../../protocols/webrtc/link/types.ts';
+import type { Peer } from '../../../../protocols/webrtc/types.ts';
+import type { PendingRequest } from '../../signaling-client.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
+import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
 import { TrickleBuffer } from '../../trickle.ts';
 import type { SignalingGroup, SignalingHost, SignalingSession } from '../../types.ts';

@@ -1,0 +1,206 @@
+// Packs the program bundle for cloud instances: the build (dist/, including the console), the Node runtime
+// (runtime.ts), and simulator builds that the operator names, each a folder or a git revision of one.
+//
+// The archive is reproducible (sorted, without times or owners), so its hash identifies the code that a run's instances
+// execute. server.ts or the artifact store delivers it, and bootstrap/cloud-init.ts verifies and extracts it.
+
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import {
+  constants,
+  copyFileSync,
+  cpSync,
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { basename, dirname, join, resolve } from 'node:path';
+import { Transform } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { promisify } from 'node:util';
+import { createGzip } from 'node:zlib';
+import { childEnvironment } from '../../node/adapters/environment.ts';
+import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
+import { packFolder, unpackInto } from './tar-archive.ts';
+
+/** A simulator build or data that scenarios use under `extras/NAME`. */
+export interface BundleExtra {
+  readonly name: string;
+  readonly folder: string;
+  /** Git revision to pack, or null for the folder's current content. */
+  readonly revision: string | null;
+}
+
+export interface PackProgramInit {
+  /** Output of `npm run build`. */
+  readonly distFolder: string;
+  /** The Node executable, for instances of the same platform as this computer. */
+  readonly runtimePath: string;
+  readonly extras: readonly BundleExtra[];
+  readonly outPath: string;
+}
+
+export interface ProgramBundle {
+  readonly path: string;
+  /** Hex-encoded hash of the archive. */
+  readonly sha256: string;
+  readonly sizeBytes: number;
+}
+
+/** Parses NAME=FOLDER or NAME=FOLDER#REVISION. Fails with QUILT_BUNDLE_EXTRA. */
+export function parseExtra(text: string): Result<BundleExtra> {
+  const [, name, folder, revision] = /^([a-z0-9][a-z0-9-]{0,39})=([^#]+?)(?:#([^#\s]+))?$/.exec(text) ?? [];
+  if (name === undefined || folder === undefined || revision?.startsWith('-')) {
+    const hint = 'use NAME=FOLDER to pack a folder as it is, or NAME=FOLDER#REVISION to pack a git revision of it';
+    return fail({ code: 'QUILT_BUNDLE_EXTRA', message: `invalid --with ${text}`, hint });
+  }
+  return ok({ name, folder, revision: revision ?? null });
+}
+
+/** A wrapper script that hides the layout of the archive from users. It also works through a symbolic link. */
+const WRAPPER_SCRIPT = `#!/bin/sh
+here=$(dirname "$(readlink -f "$0")")
+exec "$here/runtime/node" "$here/dist/quilt-swarm.mjs" "$@"
+`;
+
+/** Fails with QUILT_BUNDLE_PART (a file is missing), QUILT_BUNDLE_TOOL (git failed) or QUILT_BUNDLE_OUT (the archive cannot be written). */
+export async function packProgram({ distFolder, runtimePath, extras, outPath }: PackProgramInit): Promise<Result<ProgramBundle>> {
+  const missing = missingParts(distFolder, runtimePath, extras);
+  if (missing.length > 0) return fail(...missing);
+  const staging = mkdtempSync(join(tmpdir(), 'quilt-bundle-'));
+  try {
+    cpSync(distFolder, join(staging, 'dist'), { recursive: true });
+    addMediaAddons(distFolder, join(staging, 'dist'));
+    writeFileSync(join(staging, 'quilt-swarm'), WRAPPER_SCRIPT, { mode: 0o755 });
+    mkdirSync(join(staging, 'runtime'));
+    copyFileSync(runtimePath, join(staging, 'runtime', 'node'), constants.COPYFILE_FICLONE);
+    for (const extra of extras) {
+      const problem = await stageExtra(extra, join(staging, 'extras', extra.name));
+      if (problem !== null) return fail(problem);
+    }
+    return await archive(staging, outPath);
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+/** Stages each extra under its name in `folder`: as a link to its folder, or as an export of its git revision. */
+export async function stageExtras(extras: readonly BundleExtra[], folder: string): Promise<readonly Problem[]> {
+  const missing = missingExtras(extras);
+  if (missing.length > 0) return missing;
+  for (const extra of extras) {
+    const to = join(folder, extra.name);
+    const problem = extra.revision === null ? linkFolder(extra.folder, to) : await stageExtra(extra, to);
+    if (problem !== null) return [problem];
+  }
+  return [];
+}
+
+function linkFolder(from: string, to: string): Problem | null {
+  if (!statSync(from).isDirectory()) return noFolder(from);
+  symlinkSync(resolve(from), to);
+  return null;
+}
+
+const noFolder = (path: string): Problem => ({
+  code: 'QUILT_BUNDLE_PART',
+  message: `${path} is not a folder`,
+  hint: 'put the file into a folder',
+});
+
+function missingParts(distFolder: string, runtimePath: string, extras: readonly BundleExtra[]): Problem[] {
+  const parts = [
+    { path: join(distFolder, 'quilt-swarm.mjs'), hint: 'create it with npm run build' },
+    { path: runtimePath, hint: 'specify the Node executable for the instances' },
+  ];
+  return [...parts.filter(({ path }) => !existsSync(path)).map(({ path, hint }) => absentPart(path, hint)), ...missingExtras(extras)];
+}
+
+const absentPart = (path: string, hint: string): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `${path} does not exist`, hint });
+
+function missingExtras(extras: readonly BundleExtra[]): Problem[] {
+  const duplicates = extras.filter(({ name }, index) => extras.findIndex((other) => other.name === name) !== index);
+  return [
+    ...extras.filter(({ folder }) => !existsSync(folder)).map(({ folder }) => absentPart(folder, 'correct the folder after --with NAME=')),
+    ...duplicates.map(({ name }): Problem => ({ code: 'QUILT_BUNDLE_PART', message: `two extras are named ${name}`, hint: 'rename one' })),
+  ];
+}
+
+/**
+ * Adds this platform's native addons, without which media costs twice the CPU and WebRTC fails. `npm run build` puts
+ * them into dist/, but npm installs them next to the package, where a copy of dist/ would miss them.
+ */
+function addMediaAddons(distFolder: string, staged: string): void {
+  const machine = `${process.platform}-${process.arch}`;
+  for (const name of [`@koromix/koffi-${machine}`, `@node-datachannel/${machine}-gnu`]) {
+    const to = join(staged, 'node_modules', name);
+    const searchPaths = createRequire(resolve(distFolder, 'quilt-swarm.mjs')).resolve.paths(name) ?? [];
+    const from = searchPaths.map((searchPath) => join(searchPath, name)).find((path) => existsSync(path));
+    if (from !== undefined && !existsSync(to)) cpSync(from, to, { recursive: true, dereference: true });
+  }
+}
+
+const REASON_LENGTH_MAX = 500;
+
+async function stageExtra({ folder, revision }: BundleExtra, to: string): Promise<Problem | null> {
+  mkdirSync(to, { recursive: true });
+  if (revision === null) {
+    if (!statSync(folder).isDirectory()) return noFolder(folder);
+    // The folder itself may be a link (stageExtras). Links inside it are preserved.
+    cpSync(realpathSync(folder), to, { recursive: true, verbatimSymlinks: true });
+    return null;
+  }
+  const archivePath = resolve(`${to}.tar`);
+  const args = ['-C', folder, 'archive', '--format=tar', `--output=${archivePath}`, revision];
+  try {
+    await promisify(execFile)('git', args, { env: childEnvironment({ LC_ALL: 'C' }) });
+    await unpackInto(archivePath, to);
+    return null;
+  } catch (error) {
+    const { stderr, message } = error as Error & { stderr?: string };
+    const reason = (stderr?.trim() || message).slice(0, REASON_LENGTH_MAX);
+    return { code: 'QUILT_BUNDLE_TOOL', message: `git cannot export revision ${revision} of ${folder}: ${reason}` };
+  } finally {
+    rmSync(archivePath, { force: true });
+  }
+}
+
+async function archive(staging: string, outPath: string): Promise<Result<ProgramBundle>> {
+  mkdirSync(dirname(resolve(outPath)), { recursive: true });
+  const part = `${outPath}.part`;
+  const hash = createHash('sha256');
+  let sizeBytes = 0;
+  const counted = new Transform({
+    transform(bytes: Buffer, _encoding, done) {
+      hash.update(bytes);
+      sizeBytes += bytes.length;
+      done(null, bytes);
+    },
+  });
+  // The gzip header has no timestamp, so the output is reproducible. Level 6 would take three times as long to save a
+  // tenth of the size, while the user waits for the launch.
+  try {
+    await pipeline(await packFolder(staging), createGzip({ level: 1 }), counted, createWriteStream(part, { mode: 0o644 }));
+  } catch (error) {
+    rmSync(part, { force: true });
+    return fail({
+      code: 'QUILT_BUNDLE_OUT',
+      message: `cannot write ${outPath}: ${(error as Error).message}`,
+      hint: 'choose another output path',
+    });
+  }
+  renameSync(part, outPath);
+  return ok({ path: outPath, sha256: hash.digest('hex'), sizeBytes });
+}
+
+/** Returns the file name under which instances request the bundle. */
+export const bundleName = ({ path, sha256 }: ProgramBundle): string => `${sha256}-${basename(path)}`;

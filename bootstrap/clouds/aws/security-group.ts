@@ -1,0 +1,103 @@
+// Creates and tags the security group of a run in a region. Its ports are open to all addresses, because the addresses
+// of peers at other providers are not known in advance. Several launch requests may ask for the group concurrently. A
+// group with the same name but without the run's tags is not touched.
+
+import { type CloudComponents, type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
+import { type CallEc2, type Ec2Result, hasEc2ErrorCode } from './calls.ts';
+import { ec2TagsOf, runTagFilters } from './listing.ts';
+import type { AwsNetwork } from './network.ts';
+import { NO_GROUP } from './errors.ts';
+import { type IpPermission, type SecurityGroup, tagOf } from './api-types.ts';
+
+/** A small page suffices, because a run has at most two groups in a region. */
+const PAGE = 100;
+const PAGES_MAX = 100;
+/** Number of polls, one second apart, for a new group to become visible. */
+const POLLS_MAX = 20;
+const POLL_MS = 1_000;
+
+export const groupNameOf = (request: CloudLaunchRequest): string => `quilt-${request.runId}${firewallSuffixOf(request)}`;
+
+export async function listSecurityGroups(
+  call: CallEc2,
+  runId: string | null,
+  signal?: AbortSignal,
+): Promise<Ec2Result<readonly SecurityGroup[]>> {
+  const groups: SecurityGroup[] = [];
+  let token: string | undefined;
+  for (let page = 0; page < PAGES_MAX; page++) {
+    const input = { Filters: runTagFilters(runId), MaxResults: PAGE, ...(token === undefined ? {} : { NextToken: token }) };
+    const result = await call('DescribeSecurityGroups', input, signal === undefined ? {} : { signal });
+    if (!result.ok) return result;
+    groups.push(...(result.value.SecurityGroups ?? []));
+    token = result.value.NextToken;
+    if (token === undefined || token === '') break;
+  }
+  return { ok: true, value: groups };
+}
+
+export interface SecurityGroupOptions extends Pick<CloudComponents, 'sleep'> {
+  readonly call: CallEc2;
+  readonly order: CloudLaunchRequest;
+  readonly network: AwsNetwork;
+  readonly signal: AbortSignal;
+}
+
+/** Returns the group's ID, and creates the group if it does not exist. */
+export async function ensureSecurityGroup(init: SecurityGroupOptions): Promise<Ec2Result<string>> {
+  const { call, order: request, signal } = init;
+  const found = await listSecurityGroups(call, request.runId, signal);
+  if (!found.ok) return found;
+  let id = found.value.find(({ GroupName }) => GroupName === groupNameOf(request))?.GroupId;
+  if (id === undefined) {
+    const made = await createGroup(init);
+    if (!made.ok) return made;
+    id = made.value;
+  }
+  const opened = await call(
+    'AuthorizeSecurityGroupIngress',
+    { GroupId: id, IpPermissions: openPortsOf(request).map((port) => allowTcp(port, '0.0.0.0/0', '::/0')) },
+    { signal, retryCodes: NO_GROUP },
+  );
+  return opened.ok || hasEc2ErrorCode(opened, ['InvalidPermission.Duplicate']) ? { ok: true, value: id } : opened;
+}
+
+/** Returns an ingress rule for a TCP port from these CIDR blocks, such as 203.0.113.0/24. */
+export const allowTcp = (port: number, ...networks: readonly string[]): IpPermission => ({
+  IpProtocol: 'tcp',
+  FromPort: port,
+  ToPort: port,
+  IpRanges: networks.filter((network) => !network.includes(':')).map((CidrIp) => ({ CidrIp })),
+  Ipv6Ranges: networks.filter((network) => network.includes(':')).map((CidrIpv6) => ({ CidrIpv6 })),
+});
+
+async function createGroup({ call, order: request, network: { vpcId }, signal, sleep }: SecurityGroupOptions): Promise<Ec2Result<string>> {
+  const { runId } = request;
+  const made = await call(
+    'CreateSecurityGroup',
+    {
+      GroupName: groupNameOf(request),
+      Description: `quilt-swarm run ${runId}`,
+      ...(vpcId === null ? {} : { VpcId: vpcId }),
+      TagSpecifications: [{ ResourceType: 'security-group', Tags: ec2TagsOf(request) }],
+    },
+    { signal },
+  );
+  if (made.ok) return { ok: true, value: made.value.GroupId ?? '' };
+  if (!hasEc2ErrorCode(made, ['InvalidGroup.Duplicate'])) return made;
+  // The group was created by another request of the run, by a launcher that has since died, or by an attempt whose
+  // response was lost. EC2 may not show it yet. Search with a name filter, because the GroupNames parameter only covers
+  // the default VPC.
+  const named = [{ Name: 'group-name', Values: [groupNameOf(request)] }, ...(vpcId === null ? [] : [{ Name: 'vpc-id', Values: [vpcId] }])];
+  for (let poll = 1; poll <= POLLS_MAX && !signal.aborted; poll++) {
+    const found = await call('DescribeSecurityGroups', { Filters: named }, { signal });
+    if (!found.ok) return found;
+    const groups = found.value.SecurityGroups ?? [];
+    const mine = groups.find(({ Tags }) => tagOf(Tags, TAG_KEYS.run) === runId);
+    if (mine?.GroupId !== undefined) return { ok: true, value: mine.GroupId };
+    if (groups.length > 0) break;
+    await sleep(POLL_MS);
+  }
+  const hint = `delete the security group ${groupNameOf(request)} if it is unused, or use another run ID`;
+  return { ok: false, error: { ...made.error, hint } };
+}

@@ -1,0 +1,162 @@
+// Validates a launch request before anything is billed: first offline, then the zones, instance types, image and
+// Elastic IP quota, and finally a dry run of the actual request, which checks permissions and parameters. A dry run
+// does not check capacity or the vCPU quota; those errors appear at launch and trigger the fallback.
+
+import { suggestion } from '../../../node/base/suggest.ts';
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import type { CallEc2, Ec2Result } from './calls.ts';
+import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
+import { buildRunInstancesInput, ec2PlacementsOf, imageOf } from './run-instances.ts';
+import { isRegion } from './partitions.ts';
+
+/** EC2 allows 16 KB before Base64 encoding. */
+export const USER_DATA_BYTES_MAX = 16_384;
+const COUNT_MAX = 1_000;
+const RUN_ID = /^[A-Za-z0-9][A-Za-z0-9-]{0,62}$/;
+const ORDER_ID = /^[a-z0-9-]{1,20}$/;
+const IMAGE = /^(ami-[0-9a-f]{8,17}|resolve:ssm:[\w./:-]{1,512})$/;
+const OFFERINGS_PAGE = 100;
+const PAGES_MAX = 50;
+
+const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'invalid' });
+const notFound = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'not-found' });
+
+/** Runs the checks that need no API call. */
+export function validateEc2RequestOffline(order: CloudLaunchRequest): readonly CloudError[] {
+  const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = order;
+  const errors: CloudError[] = [];
+  if (!isRegion(region))
+    errors.push(notFound(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter'));
+  if (count < 1 || count > COUNT_MAX || !Number.isInteger(count))
+    errors.push(invalid(`cannot launch ${count} instances in one request`, `use a count from 1 to ${COUNT_MAX}`));
+  if (machineTypes.length === 0) errors.push(invalid('no instance type was given', 'specify one, such as c7i.large'));
+  if (markets.length === 0) errors.push(invalid('no market was given', 'use on-demand, spot or both'));
+  const bytes = Buffer.byteLength(userData);
+  if (bytes > USER_DATA_BYTES_MAX)
+    errors.push(
+      invalid(`the user data is too large: ${bytes} bytes`, `EC2 allows ${USER_DATA_BYTES_MAX}; download large content at boot instead`),
+    );
+  if (image !== null && !IMAGE.test(image))
+    errors.push(invalid(`'${image}' is not a valid image`, 'use ami-..., or resolve:ssm: followed by a parameter name'));
+  if (!(meshPort >= 1 && meshPort <= 65_535)) errors.push(invalid(`invalid port ${meshPort}`, 'use a port from 1 to 65535'));
+  if (!RUN_ID.test(runId) || !ORDER_ID.test(orderId))
+    errors.push(invalid(`'${runId}' and '${orderId}' are not valid tag values`, 'use only letters, digits and -'));
+  return errors;
+}
+
+/** Validates a request against the EC2 API. It must have passed `validateEc2RequestOffline`. */
+export async function validateEc2Request(
+  call: CallEc2,
+  order: CloudLaunchRequest,
+  network: AwsNetwork,
+  earlier: readonly CloudLaunchRequest[],
+): Promise<readonly CloudError[]> {
+  const zones = await call('DescribeAvailabilityZones', {});
+  // If the first call fails, the others would fail too.
+  if (!zones.ok) return [zones.error];
+  const names = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
+  const noZones = order.zones
+    .filter((zone) => !names.includes(zone))
+    .map((zone) => notFound(`aws ${order.region} has no zone '${zone}'`, suggestion(zone, names)));
+  if (noZones.length > 0) return noZones;
+  const noSubnets = zonesWithoutSubnet(order, network);
+  if (noSubnets.length > 0) return noSubnets;
+  const checks = await Promise.all([
+    checkInstanceTypes(call, order, network),
+    checkImage(call, order),
+    checkAddressQuota(call, order, earlier),
+  ]);
+  const errors = checks.flat();
+  return errors.length > 0 ? errors : dryRun(call, order, network);
+}
+
+async function checkInstanceTypes(call: CallEc2, order: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
+  const { machineTypes, region } = order;
+  const zones = order.zones.length > 0 ? order.zones : [...new Set(subnets.map(({ zone }) => zone))];
+  const offers = await offersOf(call, machineTypes);
+  if (!offers.ok) return [offers.error];
+  return machineTypes.flatMap((type) => {
+    const places = offers.value.get(type) ?? [];
+    const hint = `aws ec2 describe-instance-type-offerings --region ${region} --location-type availability-zone`;
+    if (places.length === 0) return [notFound(`aws ${region} has no instance type '${type}'`, hint)];
+    if (zones.length === 0 || zones.some((zone) => places.includes(zone))) return [];
+    return [notFound(`${type} is not offered in ${zones.join(', ')}`, `it is offered in ${places.join(', ')}`)];
+  });
+}
+
+/** Returns the zones that offer each instance type. */
+async function offersOf(call: CallEc2, machineTypes: readonly string[]): Promise<Ec2Result<ReadonlyMap<string, readonly string[]>>> {
+  const zones = new Map<string, string[]>();
+  let token: string | undefined;
+  for (let page = 0; page < PAGES_MAX; page++) {
+    const result = await call('DescribeInstanceTypeOfferings', {
+      LocationType: 'availability-zone',
+      Filters: [{ Name: 'instance-type', Values: machineTypes }],
+      MaxResults: OFFERINGS_PAGE,
+      ...(token === undefined ? {} : { NextToken: token }),
+    });
+    if (!result.ok) return result;
+    for (const { InstanceType = '', Location = '' } of result.value.InstanceTypeOfferings ?? [])
+      zones.set(InstanceType, [...(zones.get(InstanceType) ?? []), Location]);
+    token = result.value.NextToken;
+    if (token === undefined || token === '') break;
+  }
+  return { ok: true, value: zones };
+}
+
+async function checkImage(call: CallEc2, { image, region }: CloudLaunchRequest): Promise<readonly CloudError[]> {
+  if (image === null || !image.startsWith('ami-')) return [];
+  const found = await call('DescribeImages', { ImageIds: [image] });
+  if (!found.ok) return [found.error];
+  if ((found.value.Images ?? []).length > 0) return [];
+  return [notFound(`aws ${region} has no image ${image}`, 'images are regional: use one from this region, or omit --image')];
+}
+
+async function checkAddressQuota(
+  call: CallEc2,
+  order: CloudLaunchRequest,
+  earlier: readonly CloudLaunchRequest[],
+): Promise<readonly CloudError[]> {
+  const { address, region } = order;
+  if (address !== 'reserved') return [];
+  const sharing = earlier.filter((other) => other.region === region && other.address === 'reserved');
+  const count = sharing.reduce((sum, other) => sum + other.count, order.count);
+  const room = await elasticIpQuota(call);
+  if (!room.ok) return [room.error];
+  if (room.value.free >= count) return [];
+  const { free, max } = room.value;
+  const message = `${count} Elastic IP addresses are needed${sharing.length === 0 ? '' : ' for the whole launch'}, but only ${free} of the account's ${max} in ${region} are available`;
+  const hint = 'launch fewer instances, release addresses, or request a higher quota in the Service Quotas console';
+  return [{ code: 'QUILT_AWS_QUOTA', message, hint, cause: 'quota' }];
+}
+
+export async function elasticIpQuota(call: CallEc2): Promise<Ec2Result<{ free: number; max: number }>> {
+  const attributes = await accountAttributes(call);
+  if (!attributes.ok) return attributes;
+  const used = await call('DescribeAddresses', {});
+  if (!used.ok) return used;
+  const max = Number(attributes.value.get('vpc-max-elastic-ips') ?? 0);
+  return { ok: true, value: { max, free: max - (used.value.Addresses ?? []).length } };
+}
+
+/** Returns the account attributes. A default-vpc of 'none' means that there is no default VPC. */
+export async function accountAttributes(call: CallEc2): Promise<Ec2Result<ReadonlyMap<string, string>>> {
+  const result = await call('DescribeAccountAttributes', { AttributeNames: ['vpc-max-elastic-ips', 'default-vpc'] });
+  if (!result.ok) return result;
+  const rows = (result.value.AccountAttributes ?? []).map(
+    ({ AttributeName = '', AttributeValues }) => [AttributeName, AttributeValues?.[0]?.AttributeValue ?? ''] as const,
+  );
+  return { ok: true, value: new Map(rows) };
+}
+
+/** Dry-runs one instance at the first placement. EC2 reports success as the error DryRunOperation. */
+async function dryRun(call: CallEc2, order: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
+  const [placement] = ec2PlacementsOf(order, subnets);
+  if (placement === undefined) return [];
+  const request = buildRunInstancesInput(order, placement, null, `dry-run-${order.runId.slice(0, 40)}`, 1);
+  const result = await call('RunInstances', { ...request, DryRun: true });
+  if (!result.ok && result.error.providerCode === 'DryRunOperation') return [];
+  if (result.ok) return [];
+  const image = imageOf(order.image, placement.machineType);
+  return [{ ...result.error, message: `${result.error.message} (dry run of one ${placement.machineType} with ${image})` }];
+}

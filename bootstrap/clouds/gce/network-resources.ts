@@ -1,0 +1,147 @@
+// Creates and deletes a run's firewall rules and static IP addresses in a region. Their names are derived from the
+// launch request, so creation is idempotent. The run's tags are stored in their descriptions (rules have no labels, and
+// addresses get labels only later), so teardown deletes only the run's own resources.
+
+import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import {
+  type CloudError,
+  type CloudLaunchRequest,
+  FIREWALL_SUFFIXES,
+  firewallSuffixOf,
+  formatTagDescription,
+  type NetworkResource,
+  openPortsOf,
+  parseTagDescription,
+} from '../../cloud.ts';
+import type { GceResult, Operation, OperationResult, OperationWaitOptions } from './compute-api.ts';
+import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
+import { findNetwork, type GceContext } from './context.ts';
+
+/** Creates no rule for port 0, where nodes only make outbound connections. */
+export async function openMeshPort(context: GceContext, request: CloudLaunchRequest): Promise<CloudError | null> {
+  const { api, networkProjectPath } = context;
+  const { runId, region, meshPort } = request;
+  if (meshPort === 0) return null;
+  const found = context.network === null ? await findNetwork(context, region) : null;
+  if (found?.ok === false) return found.error;
+  const network = found?.value ?? context.network;
+  const name = firewallRuleName(runId, region, firewallSuffixOf(request));
+  const action = `create firewall rule ${name}`;
+  const body = {
+    name,
+    description: formatTagDescription(request),
+    network,
+    direction: 'INGRESS',
+    sourceRanges: ['0.0.0.0/0'],
+    targetTags: [name],
+    allowed: [{ IPProtocol: 'tcp', ports: openPortsOf(request).map(String) }],
+  };
+  // No request ID is sent, because GCE would return the operation of a rule that has since been deleted. The name makes
+  // the call idempotent.
+  const made = await api.call<Operation>({ method: 'POST', path: `${networkProjectPath}/global/firewalls`, body, action });
+  const done = made.ok ? await api.waitForOperation(made.value, { scopePath: `${networkProjectPath}/global`, action }) : made;
+  if (done.ok) return null;
+  const existing = await api.call<TaggedResource>({ path: `${networkProjectPath}/global/firewalls/${name}`, action });
+  return existing.ok && belongsToRun(runId, existing.value) ? null : done.error;
+}
+
+/** Returns the reserved IP address. */
+export async function reserveAddress(
+  { api, projectPath }: GceContext,
+  request: CloudLaunchRequest,
+  index: number,
+): Promise<GceResult<string>> {
+  const { runId, region } = request;
+  const name = gceInstanceName(request, index);
+  const action = `reserve address ${name} in ${region}`;
+  const path = `${projectPath}/regions/${region}/addresses`;
+  const query = { requestId: requestIdOf('address', runId, request.orderId, String(index), region) };
+  const body = { name, description: formatTagDescription(request), addressType: 'EXTERNAL' };
+  const made = await api.call<Operation>({ method: 'POST', path, query, body, action });
+  const done = made.ok ? await api.waitForOperation(made.value, { scopePath: `${projectPath}/regions/${region}`, action }) : made;
+  const existing = await api.call<TaggedResource>({ path: `${path}/${name}`, action });
+  if (!existing.ok) return done.ok ? existing : done;
+  const { address } = existing.value;
+  if (belongsToRun(runId, existing.value) && address !== undefined) return { ok: true, value: address };
+  return done.ok ? { ok: false, error: nameTakenError(name) } : done;
+}
+
+export async function releaseAddress({ api, projectPath }: GceContext, region: string, name: string): Promise<CloudError | null> {
+  const action = `release address ${name} in ${region}`;
+  return deleteGceResource(api, `addresses/${name}`, { scopePath: `${projectPath}/regions/${region}`, action });
+}
+
+/** Deletes the run's addresses and firewall rules in this region. */
+export async function releaseGceNetworkResources(context: GceContext, region: string, runId: string): Promise<readonly CloudError[]> {
+  const addresses = await listNamedResources(context, `regions/${region}/addresses`);
+  if (!addresses.ok) return [addresses.error];
+  const ours = addresses.value.filter((address) => belongsToRun(runId, address));
+  const released = await Promise.all(ours.map(({ name }) => releaseAddress(context, region, name ?? '')));
+  const closed = await Promise.all(ruleNamesOf(runId, region).map((name) => deleteRule(context, runId, name)));
+  return [...released, ...closed].filter((refusal) => refusal !== null);
+}
+
+const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => firewallRuleName(runId, region, suffix));
+
+/** A rule with that name but without the run's tags is not touched. */
+async function deleteRule({ api, networkProjectPath }: GceContext, runId: string, name: string): Promise<CloudError | null> {
+  const action = `delete firewall rule ${name}`;
+  const rule = await api.call<TaggedResource>({ path: `${networkProjectPath}/global/firewalls/${name}`, action });
+  if (!rule.ok) return rule.error.cause === 'not-found' ? null : rule.error;
+  return belongsToRun(runId, rule.value)
+    ? deleteGceResource(api, `firewalls/${name}`, { scopePath: `${networkProjectPath}/global`, action })
+    : null;
+}
+
+/** Lists the resources of all runs. Firewall rules are global, so their region is taken from their name. */
+export async function listGceNetworkResources(context: GceContext, region: string): Promise<Result<readonly NetworkResource[]>> {
+  const addresses = await listNamedResources(context, `regions/${region}/addresses`);
+  const rules = await listNamedResources(context, 'global/firewalls');
+  if (!addresses.ok) return fail(addresses.error);
+  if (!rules.ok) return fail(rules.error);
+  const toResource = (kind: NetworkResource['kind'], { name: id = '', description }: TaggedResource): NetworkResource[] => {
+    const tags = parseTagDescription(description);
+    return tags === null ? [] : [{ kind, id, ...tags }];
+  };
+  return ok([
+    ...addresses.value.flatMap((address) => toResource('address', address)),
+    ...rules.value.flatMap((rule) => toResource('group', rule)).filter(({ id, runId }) => ruleNamesOf(runId, region).includes(id)),
+  ]);
+}
+
+async function listNamedResources(
+  { api, projectPath, networkProjectPath }: GceContext,
+  what: string,
+): Promise<GceResult<readonly TaggedResource[]>> {
+  const query = { filter: 'name eq "quilt-.*"' };
+  const owner = what.startsWith('global/') ? networkProjectPath : projectPath;
+  const pages = await api.pages<ResourcePage>({ path: `${owner}/${what}`, query, action: `list ${what}` });
+  return pages.ok ? { ok: true, value: pages.value.flatMap(({ items }) => items ?? []) } : pages;
+}
+
+const belongsToRun = (runId: string, { description }: TaggedResource): boolean => parseTagDescription(description)?.runId === runId;
+
+interface TaggedResource {
+  readonly name?: string;
+  readonly description?: string;
+  readonly address?: string;
+}
+interface ResourcePage {
+  readonly nextPageToken?: string;
+  readonly items?: readonly TaggedResource[];
+}
+
+/** Returns null once the resource is gone, also if it did not exist. */
+export async function deleteGceResource(api: GceContext['api'], what: string, init: OperationWaitOptions): Promise<CloudError | null> {
+  const { scopePath, action, untilWallMs } = init;
+  const asked = await api.call<Operation>({ method: 'DELETE', path: `${scopePath}/${what}`, action, untilWallMs });
+  const done: OperationResult = asked.ok ? await api.waitForOperation(asked.value, init) : asked;
+  return done.ok || (done.error.cause === 'not-found' && done.isUnknown !== true) ? null : done.error;
+}
+
+const nameTakenError = (name: string): CloudError => ({
+  code: 'QUILT_GCE_TAKEN',
+  message: `gce: ${name} already exists and does not belong to this run`,
+  cause: 'invalid',
+  hint: 'inspect it in the console, or use another run ID to get a different name',
+});

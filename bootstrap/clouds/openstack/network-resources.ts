@@ -1,0 +1,203 @@
+// Creates and deletes a run's Neutron resources in a region: security groups that allow the open ports and all egress,
+// and one floating IP per instance. Names are not unique in Neutron, so each resource has the run's tags in its
+// description and is looked up before it is created. Teardown deletes everything with those tags, including duplicates
+// from lost responses. Rackspace's classic cloud has no Neutron.
+
+import { fail, ok, type Result } from '../../../node/base/errors.ts';
+import {
+  type CloudError,
+  type CloudLaunchRequest,
+  firewallSuffixOf,
+  formatTagDescription,
+  type NetworkResource,
+  openPortsOf,
+  parseTagDescription,
+  TAG_KEYS,
+} from '../../cloud.ts';
+import type { OpenStackResult } from './identity.ts';
+import type { OpenStackContext } from './context.ts';
+
+export const groupName = (request: CloudLaunchRequest): string => `quilt-${request.runId}${firewallSuffixOf(request)}`;
+const addressText = (request: CloudLaunchRequest, index: number): string =>
+  `${formatTagDescription(request)} ${TAG_KEYS.order}=${request.orderId} ${index}`;
+
+interface Group {
+  readonly id?: string;
+  readonly description?: string;
+}
+
+/** A `runId` of null means all runs. */
+async function groupsOf({ api }: OpenStackContext, runId: string | null, name?: string): Promise<OpenStackResult<readonly Group[]>> {
+  const query: Record<string, string> = name === undefined ? {} : { name };
+  const action = `find the security group ${query.name ?? 'of each run'}`;
+  const rows = await api.list<Group>({ service: 'network', path: '/security-groups', query, action }, 'security_groups');
+  return rows.ok ? { ok: true, value: rows.value.filter((group) => belongsToRun(runId, group)) } : rows;
+}
+
+function belongsToRun(runId: string | null, { description }: { readonly description?: string }): boolean {
+  const tags = parseTagDescription(description);
+  return tags !== null && (runId ?? tags.runId) === tags.runId;
+}
+
+/** Returns the group's ID. A new group allows all egress and no ingress, and stays that way without a mesh port. */
+export async function ensureGroup(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  signal: AbortSignal,
+): Promise<OpenStackResult<string>> {
+  const { api } = context;
+  const name = groupName(request);
+  const action = `create security group ${name}`;
+  const group = await api.findOrCreate({
+    signal,
+    async find() {
+      const groups = await groupsOf(context, request.runId, name);
+      return groups.ok ? { ok: true, value: groups.value[0] ?? null } : groups;
+    },
+    async create() {
+      const body = { security_group: { name, description: formatTagDescription(request) } };
+      const made = await api.call<{ security_group: Group }>({
+        service: 'network',
+        method: 'POST',
+        path: '/security-groups',
+        body,
+        action,
+      });
+      return made.ok ? { ok: true, value: made.value.security_group } : made;
+    },
+  });
+  if (!group.ok) return group;
+  const id = group.value.id ?? '';
+  for (const port of openPortsOf(request)) {
+    for (const ethertype of ['IPv4', 'IPv6']) {
+      const opened = await openPort(context, id, ethertype, port, signal);
+      if (!opened.ok) return opened;
+    }
+  }
+  return { ok: true, value: id };
+}
+
+/** A 409 Conflict means that the rule already exists. */
+async function openPort(
+  { api }: OpenStackContext,
+  groupId: string,
+  ethertype: string,
+  port: number,
+  signal: AbortSignal,
+): Promise<OpenStackResult<null>> {
+  const range = { protocol: 'tcp', port_range_min: port, port_range_max: port };
+  const body = { security_group_rule: { security_group_id: groupId, direction: 'ingress', ethertype, ...range } };
+  return api.findOrCreate<null>({
+    signal,
+    isAbsent: true,
+    find: async () => ({ ok: true, value: null }),
+    async create() {
+      const made = await api.call({
+        service: 'network',
+        method: 'POST',
+        path: '/security-group-rules',
+        body,
+        action: `open TCP port ${port}`,
+      });
+      return made.ok || made.status === 409 ? { ok: true, value: null } : made;
+    },
+  });
+}
+
+export interface FloatingIp {
+  readonly id?: string;
+  readonly floating_ip_address?: string;
+  readonly port_id?: string | null;
+  readonly description?: string;
+}
+
+export async function listFloatingIps({ api }: OpenStackContext, runId: string | null): Promise<OpenStackResult<readonly FloatingIp[]>> {
+  const rows = await api.list<FloatingIp>({ service: 'network', path: '/floatingips', action: 'list floating IPs' }, 'floatingips');
+  return rows.ok ? { ok: true, value: rows.value.filter((address) => belongsToRun(runId, address)) } : rows;
+}
+
+export interface FloatingIpOptions {
+  readonly order: CloudLaunchRequest;
+  readonly index: number;
+  readonly serverId: string;
+  readonly floatingNetwork: string;
+  /** The run's floating IPs from an earlier list. */
+  readonly known: readonly FloatingIp[];
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Allocates a floating IP and associates it with the instance's port in one call. An address that an earlier instance
+ * with this index had is moved instead.
+ */
+export async function assignFloatingIp(context: OpenStackContext, init: FloatingIpOptions): Promise<OpenStackResult<string>> {
+  const { api } = context;
+  const { order: request, index, serverId, floatingNetwork, known, signal } = init;
+  const description = addressText(request, index);
+  const action = `assign a floating IP to instance ${index}`;
+  const query = { device_id: serverId };
+  const ports = await api.list<{ readonly id?: string }>({ service: 'network', path: '/ports', query, action }, 'ports');
+  if (!ports.ok) return ports;
+  const portId = ports.value[0]?.id ?? '';
+  const mine = (all: readonly FloatingIp[]): FloatingIp | null => all.find((each) => each.description === description) ?? null;
+  const existing = mine(known);
+  const address = await api.findOrCreate<FloatingIp>({
+    signal,
+    isAbsent: existing === null,
+    async find() {
+      if (existing !== null) return { ok: true, value: existing };
+      const all = await listFloatingIps(context, request.runId);
+      return all.ok ? { ok: true, value: mine(all.value) } : all;
+    },
+    async create() {
+      const body = { floatingip: { floating_network_id: floatingNetwork, port_id: portId, description } };
+      const made = await api.call<{ floatingip: FloatingIp }>({
+        service: 'network',
+        method: 'POST',
+        path: '/floatingips',
+        body,
+        action,
+      });
+      return made.ok ? { ok: true, value: made.value.floatingip } : made;
+    },
+  });
+  if (!address.ok) return address;
+  const { id, port_id, floating_ip_address = '' } = address.value;
+  if (port_id === portId) return { ok: true, value: floating_ip_address };
+  const body = { floatingip: { port_id: portId } };
+  const moved = await api.call({ service: 'network', method: 'PUT', path: `/floatingips/${id}`, body, action });
+  return moved.ok ? { ok: true, value: floating_ip_address } : moved;
+}
+
+/** Lists the resources of all runs. */
+export async function listOpenStackNetworkResources(context: OpenStackContext): Promise<Result<readonly NetworkResource[]>> {
+  if (context.settings.isClassic) return ok([]);
+  const groups = await groupsOf(context, null);
+  const addresses = await listFloatingIps(context, null);
+  if (!groups.ok) return fail(groups.error);
+  if (!addresses.ok) return fail(addresses.error);
+  const toResource = (kind: NetworkResource['kind'], { id = '', description }: Group): NetworkResource[] => {
+    const tags = parseTagDescription(description);
+    return tags === null ? [] : [{ kind, id, ...tags }];
+  };
+  return ok([
+    ...groups.value.flatMap((group) => toResource('group', group)),
+    ...addresses.value.flatMap((address) => toResource('address', address)),
+  ]);
+}
+
+/** Deletes the run's floating IPs and security groups in this region. A group cannot be deleted while a port uses it. */
+export async function releaseOpenStackNetworkResources(context: OpenStackContext, runId: string): Promise<readonly CloudError[]> {
+  const { api, settings } = context;
+  if (settings.isClassic) return [];
+  const [addresses, groups] = await Promise.all([listFloatingIps(context, runId), groupsOf(context, runId)]);
+  const unseen = [addresses, groups].flatMap((result) => (result.ok ? [] : [result.error]));
+  const paths = [
+    ...(addresses.ok ? addresses.value.map(({ id }) => `/floatingips/${id}`) : []),
+    ...(groups.ok ? groups.value.map(({ id }) => `/security-groups/${id}`) : []),
+  ];
+  const results = await Promise.all(
+    paths.map((path) => api.call({ service: 'network', method: 'DELETE', path, action: `delete ${path.slice(1)}` })),
+  );
+  return [...unseen, ...results.flatMap((result) => (result.ok || result.error.cause === 'not-found' ? [] : [result.error]))];
+}

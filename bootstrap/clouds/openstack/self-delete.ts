@@ -1,0 +1,240 @@
+// Lets an instance delete itself, because Nova only stops one that powers off and keeps billing it.
+//
+// Once the instance ID is known, the launcher creates an application credential that only allows `DELETE
+// .../servers/THAT_ID` and stores it in the instance's metadata, which, unlike user data, can be written later. A
+// script from the user data uses it at shutdown, and before the kill timer powers off (kill-timer.ts). If the provider
+// does not enforce access rules, the call is rejected, and the launcher or `reap` deletes the instance. See
+// "Application Credentials" at docs.openstack.org/keystone.
+
+import { createHash } from 'node:crypto';
+import { type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
+import { BOOT_FOLDER, SELF_DELETE_FILE } from '../../kill-timer.ts';
+import type { OpenStackResult } from './identity.ts';
+import { accessRulePath } from './permissions.ts';
+import type { OpenStackContext } from './context.ts';
+
+/** Metadata key that holds the ID and secret of the instance's credential. */
+const CREDENTIAL_METADATA_KEY = 'quilt-end';
+/**
+ * Extra validity of the credential. An instance counts its lifetime from boot, boots are slow and clocks differ, and
+ * Keystone rejects expired credentials. The credential only permits one deletion, so the margin is harmless.
+ */
+const EXPIRY_MARGIN_MS = 3_600_000;
+
+interface Credential {
+  readonly id?: string;
+  readonly secret?: string;
+  readonly description?: string;
+  readonly access_rules?: ReadonlyArray<{ readonly id?: string }>;
+}
+
+const descriptionOf = (runId: string, region: string): string => `${TAG_KEYS.run}=${runId} region=${region}`;
+
+/**
+ * Returns the deletion script, in Python because cloud-init guarantees it. Its optional argument overrides the metadata
+ * service URL, for tests.
+ */
+export const selfDeleteScript = (authUrl: string, computeUrl: string, authority = ''): string => `#!/usr/bin/python3
+import json, ssl, sys, time, urllib.request
+trust = ssl.create_default_context()
+${authority === '' ? '' : `trust.load_verify_locations(cadata=${JSON.stringify(authority)})\n`}def ask(url, method="GET", body=None, headers={}):
+    data = None if body is None else json.dumps(body).encode()
+    return urllib.request.urlopen(urllib.request.Request(url, data, {"content-type": "application/json", **headers}, method=method), timeout=20, context=trust)
+def end(base):
+    me = json.load(ask(base + "/openstack/latest/meta_data.json"))
+    id, secret = me["meta"][${JSON.stringify(CREDENTIAL_METADATA_KEY)}].split(" ")
+    identity = {"methods": ["application_credential"], "application_credential": {"id": id, "secret": secret}}
+    token = ask(${JSON.stringify(authUrl)} + "/auth/tokens", "POST", {"auth": {"identity": identity}}).headers["x-subject-token"]
+    ask(${JSON.stringify(computeUrl)} + "/servers/" + me["uuid"], "DELETE", None, {"x-auth-token": token})
+for pause in 2, 4, 8, 0:
+    try:
+        end(sys.argv[1] if len(sys.argv) > 1 else "http://169.254.169.254")
+        break
+    except OSError as error:
+        if pause == 0 or getattr(error, "code", 0) in (400, 401, 403, 404): raise
+        time.sleep(pause)
+`;
+
+const PROGRAM_PATH = `${BOOT_FOLDER}/${SELF_DELETE_FILE}`;
+
+const setUp = (program: string): string => `#!/bin/sh
+umask 077
+mkdir -p ${BOOT_FOLDER}
+cat >${PROGRAM_PATH} <<'QUILT_END'
+${program}QUILT_END
+chmod 700 ${PROGRAM_PATH}
+cat >/etc/systemd/system/quilt-end.service <<'QUILT_END'
+[Unit]
+Description=deletes this machine at its shutdown
+Wants=network-online.target
+After=network-online.target
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=/bin/true
+ExecStop=${PROGRAM_PATH}
+TimeoutStopSec=60
+QUILT_END
+systemctl daemon-reload
+systemctl start --no-block quilt-end.service
+`;
+
+/**
+ * Prepends the script to the user data as a cloud-init multipart message. Shell parts run in name order, before runcmd.
+ * Other user data formats are returned unchanged.
+ */
+export function withSelfDelete(userData: string, program: string): string {
+  const type = userData.startsWith('#cloud-config') ? 'text/cloud-config' : userData.startsWith('#!') ? 'text/x-shellscript' : null;
+  if (type === null) return userData;
+  const boundary = `quilt-${createHash('sha256').update(userData).digest('hex').slice(0, 16)}`;
+  const part = (contentType: string, text: string): string => {
+    const isPlain = /^[\t\n\r -~]*$/.test(text);
+    const encoding = isPlain ? '7bit' : 'base64';
+    const head = `--${boundary}\nContent-Type: ${contentType}; charset="utf-8"\nContent-Transfer-Encoding: ${encoding}\nMIME-Version: 1.0\n\n`;
+    return `${head}${isPlain ? text : Buffer.from(text).toString('base64')}\n`;
+  };
+  const parts = [part('text/x-shellscript', setUp(program)), part(type, userData)];
+  return `Content-Type: multipart/mixed; boundary="${boundary}"\nMIME-Version: 1.0\n\n${parts.join('')}--${boundary}--\n`;
+}
+
+/**
+ * Returns the user data unchanged where no credential can be created: in Rackspace's classic cloud, or when logged in
+ * with an application credential.
+ */
+export async function userDataFor(context: OpenStackContext, { userData }: CloudLaunchRequest): Promise<OpenStackResult<string>> {
+  const { login, caCertificates } = context.settings;
+  if (!login.canDelegate) return { ok: true, value: userData };
+  const compute = await context.api.endpoint('compute');
+  return compute.ok ? { ok: true, value: withSelfDelete(userData, selfDeleteScript(login.url, compute.value, caCertificates)) } : compute;
+}
+
+/**
+ * Gives each instance a self-deletion credential unless it has one. Returns the first error; an instance without a
+ * credential can only be deleted externally.
+ */
+export async function enableSelfDelete(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  machines: readonly Instance[],
+  signal: AbortSignal,
+): Promise<readonly CloudError[]> {
+  if (!context.settings.login.canDelegate || machines.length === 0) return [];
+  const known = await credentialsOf(context);
+  if (!known.ok) return [withHint(known.error)];
+  const results = await Promise.all(
+    machines.map(async ({ id }) => {
+      const result = await grantSelfDelete(context, request, id, known.value, signal);
+      if (result.ok || result.isAmbiguous !== true) return result;
+      // A credential may have been created whose secret was lost with the response, so replace it.
+      const now = await credentialsOf(context);
+      return now.ok ? grantSelfDelete(context, request, id, now.value, signal) : now;
+    }),
+  );
+  const first = results.find((result) => !result.ok);
+  return signal.aborted || first === undefined || first.ok ? [] : [withHint(first.error)];
+}
+
+const withHint = (refusal: CloudError): CloudError => ({
+  ...refusal,
+  hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
+});
+
+interface Row extends Credential {
+  readonly name?: string;
+}
+
+async function usersPath({ api }: OpenStackContext): Promise<OpenStackResult<string>> {
+  const session = await api.session();
+  return session.ok ? { ok: true, value: `/users/${session.value.userId}` } : session;
+}
+
+async function credentialsOf(context: OpenStackContext): Promise<OpenStackResult<readonly Row[]>> {
+  const user = await usersPath(context);
+  if (!user.ok) return user;
+  const path = `${user.value}/application_credentials`;
+  const rows = await context.api.call<{ readonly application_credentials?: readonly Row[] }>({
+    service: 'identity',
+    path,
+    action: 'list application credentials',
+  });
+  return rows.ok ? { ok: true, value: rows.value.application_credentials ?? [] } : rows;
+}
+
+async function grantSelfDelete(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  serverId: string,
+  known: readonly Row[],
+  signal: AbortSignal,
+): Promise<OpenStackResult<unknown>> {
+  const { api, region, components } = context;
+  const user = await usersPath(context);
+  if (!user.ok) return user;
+  const name = `quilt-${serverId}`;
+  const action = `allow instance ${serverId} to delete itself`;
+  const isWanted = (): boolean => !signal.aborted;
+  const path = `/servers/${serverId}/metadata`;
+  const existing = known.find((row) => row.name === name);
+  if (existing !== undefined) {
+    // Keystone returns a secret only once. Keep the credential if the instance has it; otherwise the secret was lost,
+    // so replace it.
+    const metadata = await api.call<{ readonly metadata?: Readonly<Record<string, string>> }>({ service: 'compute', path, action });
+    if (!metadata.ok || metadata.value.metadata?.[CREDENTIAL_METADATA_KEY]?.startsWith(`${existing.id} `) === true) return metadata;
+    const removed = await removeCredential(context, existing);
+    if (removed !== null) return { ok: false, error: removed };
+  }
+  const rule = { service: 'compute', method: 'DELETE', path: accessRulePath(`/servers/${serverId}`) };
+  const application_credential = {
+    name,
+    description: descriptionOf(request.runId, region),
+    unrestricted: false,
+    access_rules: [rule],
+    expires_at: new Date(components.wallNowMs() + request.wallMsMax + EXPIRY_MARGIN_MS).toISOString(),
+  };
+  const made = await api.call<{ readonly application_credential?: Credential }>({
+    service: 'identity',
+    method: 'POST',
+    path: `${user.value}/application_credentials`,
+    body: { application_credential },
+    action,
+    isWanted,
+  });
+  if (!made.ok) return made;
+  const { id, secret } = made.value.application_credential ?? {};
+  const body = { metadata: { [CREDENTIAL_METADATA_KEY]: `${id} ${secret}` } };
+  return api.call({ service: 'compute', method: 'POST', path, body, action, isIdempotent: true });
+}
+
+/** Deletes the run's application credentials for this region. */
+export async function removeCredentials(context: OpenStackContext, runId: string): Promise<readonly CloudError[]> {
+  if (!context.settings.login.canDelegate) return [];
+  const rows = await credentialsOf(context);
+  if (!rows.ok) return [rows.error];
+  const mine = rows.value.filter(({ description }) => description === descriptionOf(runId, context.region));
+  return (await Promise.all(mine.map((row) => removeCredential(context, row)))).filter((refusal) => refusal !== null);
+}
+
+/**
+ * Deletes the credential and then its access rules, which Keystone keeps per user and which cannot be deleted while in
+ * use. A rule that a crash leaves behind is harmless.
+ */
+async function removeCredential(context: OpenStackContext, { id, access_rules = [] }: Row): Promise<CloudError | null> {
+  const user = await usersPath(context);
+  if (!user.ok) return user.error;
+  const remove = async (path: string): Promise<CloudError | null> => {
+    const done = await context.api.call({
+      service: 'identity',
+      method: 'DELETE',
+      path: `${user.value}${path}`,
+      action: `delete ${path.slice(1)}`,
+    });
+    return done.ok || done.error.cause === 'not-found' ? null : done.error;
+  };
+  const refused = await remove(`/application_credentials/${id}`);
+  if (refused !== null) return refused;
+  for (const rule of access_rules) {
+    const kept = await remove(`/access_rules/${rule.id}`);
+    if (kept !== null) return kept;
+  }
+  return null;
+}

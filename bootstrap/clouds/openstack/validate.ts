@@ -1,0 +1,159 @@
+// Validates a launch request before anything is billed: first offline, then the region, flavors, zones, image, networks
+// and quotas, with read-only calls. Every flavor must exist, because an unknown fallback is probably a typo. Quotas are
+// checked for the first, preferred flavor.
+
+import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
+import { bootDiskGB } from '../../disk-size.ts';
+import { type Flavor, findFlavors, flavorNotFound, type OpenStackContext, resolveLaunchResources } from './context.ts';
+import { openStackError, openStackErrorCode } from './errors.ts';
+import { userDataFor } from './self-delete.ts';
+import { SENT_BYTES_MAX, USER_DATA_BYTES_MAX } from './server.ts';
+
+const INSTANCES_MAX = 1000;
+
+export function validateOpenStackRequestOffline(provider: string, isClassic: boolean, request: CloudLaunchRequest): readonly CloudError[] {
+  const { runId, orderId, machineTypes, zones, count, userData, meshPort, markets } = request;
+  const found: CloudError[] = [];
+  const rejectIf = (isInvalid: boolean, message: string, hint: string): void => {
+    if (isInvalid) found.push({ code: openStackErrorCode('invalid'), message: `${provider}: ${message}`, hint, cause: 'invalid' });
+  };
+  rejectIf(!/^[a-z0-9]{1,40}$/.test(runId), `'${runId}' is not a valid run ID`, 'use at most 40 lowercase letters and digits');
+  rejectIf(!/^[a-z0-9-]{1,20}$/.test(orderId), `'${orderId}' is not a valid request ID`, 'use at most 20 lowercase letters, digits and -');
+  rejectIf(machineTypes.length === 0, 'no flavor was given', `for example ${provider}:REGION:FLAVOR=5`);
+  rejectIf(!markets.includes('on-demand'), 'spot instances are not available', 'omit @spot');
+  rejectIf(isClassic && zones.length > 0, "Rackspace's classic cloud has no zones", 'specify only the region');
+  rejectIf(
+    !Number.isInteger(count) || count < 1 || count > INSTANCES_MAX,
+    `cannot launch ${count} instances`,
+    `use a count from 1 to ${INSTANCES_MAX} per request`,
+  );
+  const sizeBytes = Buffer.byteLength(userData);
+  rejectIf(
+    sizeBytes > USER_DATA_BYTES_MAX,
+    `the user data is too large: ${sizeBytes} bytes`,
+    `Nova allows ${USER_DATA_BYTES_MAX}: use fewer labels, seeds or bundle URLs`,
+  );
+  rejectIf(
+    !Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535,
+    `invalid mesh port ${meshPort}`,
+    'use 1 to 65535, or 0 for none',
+  );
+  return found;
+}
+
+export async function validateOpenStackRequest(
+  context: OpenStackContext,
+  request: CloudLaunchRequest,
+  earlier: readonly CloudLaunchRequest[],
+): Promise<readonly CloudError[]> {
+  const [flavors, facts, zones] = await Promise.all([
+    findFlavors(context, request.machineTypes),
+    resolveLaunchResources(context, request),
+    checkZones(context, request),
+  ]);
+  if (!flavors.ok) return [flavors.error];
+  const missing = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [flavorNotFound(context, type)] : []));
+  const first = flavors.value.get(request.machineTypes[0] ?? '') ?? null;
+  const quotas = first === null ? [] : await checkQuotas(context, [...earlier.filter(({ region }) => region === request.region), request]);
+  const sent = await userDataFor(context, request);
+  const tooLong = sent.ok && Buffer.byteLength(sent.value) > SENT_BYTES_MAX ? [longUserData(context, request)] : [];
+  const small = [...flavors.value].flatMap(([type, flavor]) => (flavor === null ? [] : checkDiskSize(context, request, type, flavor)));
+  return [...missing, ...small, ...tooLong, ...(facts.ok || missing.length > 0 ? [] : [facts.error]), ...zones, ...quotas];
+}
+
+/** A flavor's disk has a fixed size. A flavor without one boots from a volume, which is created with the required size. */
+function checkDiskSize({ provider }: OpenStackContext, { dataGB }: CloudLaunchRequest, type: string, { diskGb }: Flavor): CloudError[] {
+  const neededGB = bootDiskGB(dataGB, diskGb);
+  if (diskGb === 0 || neededGB === diskGb) return [];
+  const message = `the flavor ${type} has a disk of ${diskGb} GB, but this run needs ${neededGB} GB`;
+  return [
+    openStackError(provider, 'invalid', message, 'choose a flavor with a larger disk or one that boots from a volume, or shorten the run'),
+  ];
+}
+
+/** Non-ASCII text grows by a third when it is encoded next to the self-deletion script. */
+const longUserData = ({ provider }: OpenStackContext, { userData }: CloudLaunchRequest): CloudError =>
+  openStackError(
+    provider,
+    'invalid',
+    `user data of ${Buffer.byteLength(userData)} bytes is too large after encoding`,
+    'use fewer labels, seeds or bundle URLs, and only ASCII characters',
+  );
+
+interface Zones {
+  readonly availabilityZoneInfo?: ReadonlyArray<{ readonly zoneName?: string; readonly zoneState?: { readonly available?: boolean } }>;
+}
+
+async function checkZones({ api, provider, region }: OpenStackContext, { zones }: CloudLaunchRequest): Promise<readonly CloudError[]> {
+  if (zones.length === 0) return [];
+  const result = await api.call<Zones>({ service: 'compute', path: '/os-availability-zone', action: `list zones of ${region}` });
+  if (!result.ok) return [result.error];
+  const open = (result.value.availabilityZoneInfo ?? [])
+    .filter(({ zoneState }) => zoneState?.available === true)
+    .map(({ zoneName = '' }) => zoneName);
+  const unknownZone = zones.find((zone) => !open.includes(zone));
+  return unknownZone === undefined
+    ? []
+    : [openStackError(provider, 'not-found', `${region} has no zone '${unknownZone}'`, `its zones are ${open.join(', ')}`)];
+}
+
+export interface NovaLimits {
+  readonly limits?: { readonly absolute?: Readonly<Record<string, number>> };
+}
+
+export interface OpenStackQuota {
+  readonly what: string;
+  readonly used: number;
+  /** Negative means unlimited. */
+  readonly limit: number;
+}
+
+export const QUOTA_KEYS = [
+  ['instances', 'totalInstancesUsed', 'maxTotalInstances'],
+  ['cores', 'totalCoresUsed', 'maxTotalCores'],
+  ['MB of memory', 'totalRAMUsed', 'maxTotalRAMSize'],
+] as const;
+
+export const quotasOf = ({ limits }: NovaLimits): readonly OpenStackQuota[] =>
+  QUOTA_KEYS.map(([what, used, limit]) => ({ what, used: limits?.absolute?.[used] ?? 0, limit: limits?.absolute?.[limit] ?? -1 }));
+
+/**
+ * `requests` holds the launch's requests in this region, which share its quotas. An unknown flavor is reported when its
+ * own request is validated.
+ */
+async function checkQuotas(context: OpenStackContext, requests: readonly CloudLaunchRequest[]): Promise<readonly CloudError[]> {
+  const { api, provider, region, settings } = context;
+  const result = await api.call<NovaLimits>({ service: 'compute', path: '/limits', action: `get the quotas of ${region}` });
+  if (!result.ok) return [result.error];
+  const flavors = await findFlavors(context, [...new Set(requests.flatMap(({ machineTypes }) => machineTypes.slice(0, 1)))]);
+  if (!flavors.ok) return [flavors.error];
+  const total = (each: (flavor: Flavor | null | undefined, request: CloudLaunchRequest) => number): number =>
+    requests.reduce((sum, request) => sum + request.count * each(flavors.value.get(request.machineTypes[0] ?? ''), request), 0);
+  const needs = [total(() => 1), total((flavor) => flavor?.vcpus ?? 0), total((flavor) => flavor?.ramMb ?? 0)];
+  const quotas = quotasOf(result.value).map((quota, index) => ({ ...quota, needed: needs[index] ?? 0 }));
+  const reserved = total((_flavor, { address }) => Number(address === 'reserved'));
+  if (reserved > 0 && !settings.isClassic) {
+    const addresses = await addressQuota({ api });
+    if (addresses !== null) quotas.push({ ...addresses, needed: reserved });
+  }
+  const hint = 'request a higher quota from the provider, or launch fewer instances';
+  return quotas
+    .filter(({ used, limit, needed }) => limit >= 0 && used + needed > limit)
+    .map(({ what, used, limit, needed }) =>
+      openStackError(provider, 'quota', `${needed} more ${what} are needed, but ${used} of ${limit} are in use in ${region}`, hint),
+    );
+}
+
+interface NetworkQuota {
+  readonly quota?: { readonly floatingip?: { readonly limit?: number; readonly used?: number } };
+}
+
+/** Returns null if Neutron does not report the quota. A shortage then appears at allocation. */
+export async function addressQuota({ api }: Pick<OpenStackContext, 'api'>): Promise<OpenStackQuota | null> {
+  const session = await api.session();
+  if (!session.ok) return null;
+  const path = `/quotas/${session.value.projectId}/details.json`;
+  const result = await api.call<NetworkQuota>({ service: 'network', path, action: 'get the floating IP quota' });
+  const { limit = -1, used = 0 } = (result.ok ? result.value.quota?.floatingip : undefined) ?? {};
+  return result.ok ? { what: 'floating IPs', used, limit } : null;
+}

@@ -1,0 +1,231 @@
+// The interface of an endpoint type. To add a type, add a file (or a folder with an index.ts) to this folder that
+// exports `endpointType: EndpointType`; the registry discovers it, and the compliance suite tests it automatically. An
+// endpoint never throws because of the target's behavior. It reports target errors with `context.fail` and generator
+// errors with `context.reportGeneratorError`.
+
+import type { ZodType } from 'zod';
+import type { Clock } from '../base/clock.ts';
+import type { ReportError } from '../base/error-fields.ts';
+import type { Problem, Result } from '../base/errors.ts';
+import type { Rng } from '../base/rng.ts';
+import type { Trace } from '../base/trace.ts';
+import type { ImpairedLink } from './impaired-link.ts';
+import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { ScoredMedia } from '../stats/session-rows.ts';
+import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
+
+/** Read-only access to the machine for validation. Paths are relative to the scenario. */
+export interface ValidationEnvironment {
+  fileExists(path: string): boolean;
+  commandExists(name: string): boolean;
+  /** Returns the contents of a file, or the reason why it cannot be read. */
+  read(path: string): Result<Uint8Array>;
+}
+
+export interface EndpointType<Options = unknown> {
+  /** The value of `type:` in a scenario. */
+  readonly type: string;
+  readonly summary: string;
+  /** Schema of the group's `behavior:`. It must be a strict object, so that unknown keys are errors. */
+  readonly options: ZodType<Options>;
+  /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
+  readonly check?: (options: Options, facts: ValidationEnvironment) => Problem[];
+  /** Warnings of `validate` about options that are valid but probably unintended. `written` is the behavior before defaults are applied. */
+  readonly warnings?: (options: Options, written: unknown, facts: ValidationEnvironment) => Problem[];
+  /**
+   * Returns the host:port pairs or URLs that this behavior sends load to, for the manifest's target allowlist (P7).
+   * Templates such as ${meeting.x} are returned unexpanded.
+   */
+  readonly targets: (options: Options) => readonly string[];
+  readonly metrics: readonly MetricDeclaration[];
+  /** Additional metrics that depend on the options, such as those that an `exec` program declares. */
+  readonly metricsOf?: (options: Options) => readonly MetricDeclaration[];
+  /**
+   * All values that each metric tag can have with these options, such as the request names. A threshold on any other
+   * value could never be evaluated.
+   */
+  readonly tagValues?: (options: Options) => Readonly<Record<string, readonly string[]>>;
+  /**
+   * Template names in addition to those of EndpointContext.values, such as 'message.id'. The 'captured.NAME' entries of
+   * a `captures:` map need not be listed.
+   */
+  readonly names?: readonly string[];
+  /** Measured CPU use of one active endpoint, in millicores. Fractions are allowed. */
+  readonly costMillicores: (options: Options) => number;
+  /**
+   * Bits per second that one active endpoint sends, including headers. Used to estimate traffic cost. If omitted, the
+   * estimate states that the traffic is unknown.
+   */
+  readonly uplinkBps?: (options: Options) => number;
+  /**
+   * Connections that one active endpoint keeps open for its whole session. A worker has a connection limit, so nodes
+   * start more workers as needed. Omit it if the type holds only a few connections at a time.
+   */
+  readonly connections?: (options: Options) => HeldConnections;
+  /**
+   * Adapts the options for `run --once`, where an endpoint without a natural end stays for `stayMs`. If omitted, the
+   * endpoint runs with its options unchanged and is asked to leave after that time.
+   */
+  readonly once?: (options: Options, stayMs: number) => OncePlan<Options>;
+  /**
+   * Called before the run, once per worker and group (and per part of its `impairment`), to create shared state:
+   * agents, pools, compiled templates.
+   */
+  readonly prepare: (group: GroupContext<Options>) => Promise<EndpointFactory>;
+}
+
+/** Describes how `run --once` runs one endpoint of a group. */
+export interface OncePlan<Options> {
+  /** The options for a single pass, without repetition, reconnection or long waits. */
+  readonly options: Options;
+  /** True if the endpoint finishes without being asked to leave, as a journey or a call does. */
+  readonly endsItself?: boolean;
+  /**
+   * Set if other endpoints may depend on this one (a callee, a publisher, a listener): it starts first and leaves last. The
+   * others wait at most this long for it to join. Keep it below the join timeout, in case the endpoint needs them to join.
+   */
+  readonly headStartMs?: number | undefined;
+  /** The endpoint would keep trying to join after an error, so it is asked to leave at the first one. */
+  readonly retriesJoin?: boolean;
+  /** Explains the failure of an endpoint that neither joined nor reported an error. */
+  readonly notJoined?: string;
+  /** The endpoint fails with `problem` unless this trend has a sample, or this rate has a true one. */
+  readonly requires?: { readonly metric: string; readonly problem: string } | undefined;
+}
+
+export interface TargetAllowlist {
+  (url: string): void;
+  /**
+   * Patterns that match the lowercase host:port of allowed targets, for an external program that must enforce the
+   * allowlist itself. If omitted, the program must allow nothing.
+   */
+  readonly patterns?: readonly RegExp[];
+}
+
+export interface GroupContext<Options> {
+  readonly group: string;
+  readonly options: Options;
+  readonly recorder: Recorder;
+  readonly clock: Clock;
+  /**
+   * Unix time in milliseconds, for values that a target compares with its own clock, such as a token's expiry. Never
+   * use it for measurements.
+   */
+  readonly wallNowMs: () => number;
+  /** Throws for any host that the manifest does not list. Call it before every connection. */
+  readonly admitTarget: TargetAllowlist;
+  /** Reports problems of the generator itself (P8), which are recorded in the current window. */
+  readonly health: GeneratorHealthReporter;
+  /** Folder for files of this run (logs of external programs). */
+  readonly workFolder: string;
+  /** Folder that relative paths in the scenario are relative to. */
+  readonly scenarioFolder: string;
+  /** Present only in `run --once`. Pass it to the shared clients, or report your own exchanges to it. */
+  readonly trace?: Trace | undefined;
+}
+
+export interface EndpointFactory {
+  readonly create: (context: EndpointContext) => Endpoint;
+  /** Updates the recorder with values that are counted elsewhere, such as socket bytes. Called before every delta. */
+  readonly flush?: () => void;
+  /**
+   * Returns series for this delta only, after `flush`. Use it for series whose cardinality is too high for the
+   * recorder, such as publisher-subscriber pairs.
+   */
+  readonly takeSeries?: () => readonly Series[];
+  /** Releases the resources that `prepare` created. */
+  readonly close: () => Promise<void>;
+}
+
+/** `leave`: the planned end of the session. `drain`: the run is ending. `now`: stop immediately, without a graceful close. */
+export type LeaveReason = 'leave' | 'drain' | 'now';
+
+/** `up`: established. `over`: ended as intended. `lost`: a drop if it was up, otherwise a failed attempt. */
+export type SessionEvent = 'up' | 'over' | 'lost';
+
+/** One session of a virtual user. */
+export interface Endpoint {
+  /**
+   * Runs the whole session: connects, performs the behavior until it ends or `context.signal` aborts, and then closes
+   * gracefully. Must resolve within the group's graceful stop time after the abort. A rejection violates this contract
+   * and counts as a generator error.
+   */
+  readonly run: () => Promise<void>;
+  /**
+   * Called when `context.signal` aborts. High-density types use this instead of the signal, which is created lazily and
+   * needs as much memory as the rest of a session.
+   */
+  readonly leave?: () => void;
+  /**
+   * Injects the fault `cut`: the endpoint drops its connections immediately, without a graceful close, and recovers as
+   * after any connection loss. Types that implement it must also be listed with the client faults.
+   */
+  readonly cut?: () => void;
+}
+
+export interface EndpointPartition {
+  readonly stripe: number;
+  readonly stripes: number;
+  /** Maximum number of concurrent endpoints planned for the stripe. */
+  readonly endpointsMax: number;
+}
+
+export interface EndpointContext {
+  readonly endpointIndex: number;
+  readonly sessionIndex: number;
+  /**
+   * Template values as a flat map from name to text: variables (vars.X or X), meeting.X, data.X (a unique row),
+   * endpoint.index, endpoint.id and group.name.
+   */
+  readonly values: Readonly<Record<string, string>>;
+  readonly rng: Rng;
+  /**
+   * A group's endpoints are partitioned into stripes (endpointIndex modulo `stripes`), and each stripe runs in one
+   * process of the swarm at a time. Resources that must not be used twice can be partitioned in the same way.
+   */
+  readonly partition: EndpointPartition;
+  /**
+   * Scheduled start of this session, in clock time. The latency of the first action is measured from it, which avoids
+   * coordinated omission.
+   */
+  readonly dueMs: number;
+  /** Scheduled end of this session, in clock time. The signal aborts no later than this, unless an operator changes it. */
+  readonly stopAtMs: number;
+  /**
+   * Start of the run (T0) in clock time. T0 is the same instant on all nodes, so timestamps that are compared across
+   * machines are relative to it.
+   */
+  readonly runStartMs: number;
+  /** Time within which run() must resolve after the signal aborts. With the reason 'now', it must resolve immediately. */
+  readonly graceMs: number;
+  /** Aborts at the scheduled end or when the run drains. `signal.reason` is a LeaveReason. */
+  readonly signal: AbortSignal;
+  /** The abort reason, available without creating the signal. Null until the endpoint is asked to leave. */
+  readonly leaving: LeaveReason | null;
+  /** The endpoint's impaired link, used by the packet engine's streams and by WebRTC links. Undefined if its traffic is never impaired. */
+  readonly impairedLink?: ImpairedLink;
+  /** Tags of the group. The recorder already adds them to every sample. */
+  readonly tags: Tags;
+  /** Counts an error of the target. The report's diagnosis comes from the cause and the fields, never from the example. */
+  readonly fail: ReportError;
+  /** Counts an error of the generator. */
+  readonly reportGeneratorError: (cause: string, example: string) => void;
+  /** Reports that the endpoint has joined or connected. Feeds ep_join_duration and the active and joined counts. */
+  readonly joined: () => void;
+  /** Reports that the target disconnected the endpoint early. It then counts as having failed to join. */
+  readonly disconnected: () => void;
+  /** For types that hold a call or session. The drops, failed attempts and recoveries during a fault are counted from these events. */
+  session?(event: SessionEvent): void;
+  /** For types with media: reports the MOS or video score of the stream interval that just ended. Meetings are ranked by these scores. */
+  reportScore?(media: ScoredMedia, score: number): void;
+}
+
+export interface GeneratorHealthReporter {
+  /**
+   * Reports that the generator, not the target, affected the measurements of this second. `reason` is one of a few
+   * short phrases, such as 'media sent late'.
+   */
+  readonly taint: (reason: string) => void;
+  /** Reports packets that were dropped at one of the generator's own sockets. */
+  readonly socketDrops: (count: number) => void;
+}

@@ -1,0 +1,112 @@
+// Drives a capacity search on a swarm whose seed runs in this process and coordinates. The seed's statistics choose
+// each load (runtime/statistics/capacity-search.ts), and this file sends it as a signed scale command. However the run ends, the
+// completed steps are the result.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
+import { curvePeak } from '../../plan/load-profile.ts';
+import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/capacity/types.ts';
+import { formatSearchStep } from '../../results/capacity/format.ts';
+import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';
+import type { NodeExit } from '../../runtime/node-contract.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import type { DriveRunOptions } from '../run/drive-run.ts';
+import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import { onSignals } from '../signals.ts';
+import { type PreparedSearch, RAMP_MS } from './prepare.ts';
+
+export interface SearchOutcome {
+  readonly steps: readonly SearchStep[];
+  readonly ending: SearchEndReason;
+  /** Null if there is only one endpoint type. */
+  readonly split: CpuSplit | null;
+  readonly left: NodeExit;
+}
+
+/** Each poll visits all nodes, so polling once per window would be quadratic. */
+const POLL_MS = 200;
+
+const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+
+const CUT_SHORT: Readonly<Partial<Record<SearchEndReason, string>>> = {
+  'out-of-time': 'the time limit was reached; use a longer --for',
+  interrupted: 'the search was stopped',
+  'not-recovered': 'the target did not recover',
+};
+
+function searchPlanOf({ run, rules, criteria, reading, lengthMs }: PreparedSearch): SearchPlan {
+  const groups = run.scenario.groups.map(({ name, type, load }) => ({
+    name,
+    type,
+    share: curvePeak(load.segments) / rules.from,
+    isWhole: load.unit === 'endpoints',
+  }));
+  return { rules, criteria, reading, groups, rampMs: RAMP_MS, lengthMs };
+}
+
+export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearch, print: (text: string) => void): Promise<SearchOutcome> {
+  const { seed, managed, flags, runId = makeRunId() } = init;
+  const { node, swarm } = seed;
+  const { run, unit } = prepared;
+  const { scenario, plan } = run;
+  const sendCommand = (order: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, order));
+  const searchPlan = searchPlanOf(prepared);
+  const pollSearch = node.startSearch(searchPlan);
+  let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
+  /** The outcome of the search and the cost measurement together. */
+  let ending = null as SearchEndReason | null;
+  let givenUp: NodeExit | null = null;
+  let interrupts = 0;
+  let hasLeft = false;
+
+  const poll = async (): Promise<void> => {
+    const { phase, sinceT0Ms, nowSwarmMs, nodes, scales } = node.status();
+    if (phase !== 'running' || sinceT0Ms === null) return;
+    const loadNodes = nodes.filter(({ load }) => load);
+    const next = await pollSearch({
+      t0SwarmMs: nowSwarmMs - sinceT0Ms,
+      loadNodes: new Set(loadNodes.map((each) => each.node)),
+      hasLostLoadNode: loadNodes.some(({ state }) => state === 'lost' || state === 'left'),
+      scaleCount: scales.length,
+    });
+    if (next === null || ending !== null) return;
+    for (const scale of next.orders) sendCommand({ order: 'scale', runId, scale });
+    for (const step of next.steps.slice(progress.steps.length)) print(formatSearchStep(step, unit));
+    if (next.isWeighing && !progress.isWeighing) print('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
+    [progress, ending] = [next, next.ending];
+    if (ending !== null) sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
+  };
+  const keepPolling = async (): Promise<void> => {
+    while (ending === null) await poll().then(() => wait(clock, POLL_MS));
+  };
+  const interrupt = (): void => {
+    interrupts += 1;
+    ending ??= 'interrupted';
+    managed?.interrupted(interrupts, hasLeft);
+    if (hasLeft) return;
+    print(interrupts === 1 ? 'draining: the results so far follow; press Ctrl-C again to stop now' : 'stopping now');
+    sendCommand({ order: 'stop', runId, mode: interrupts === 1 ? 'drain' : 'now', reason: 'interrupted' });
+    if (interrupts > 1 || node.status().phase === 'forming') node.signal('now');
+  };
+  onSignals((name) => {
+    interrupt();
+    if (name === 'SIGTERM' && managed?.sigtermDrainMs !== undefined) clock.after(managed.sigtermDrainMs, () => hasLeft || interrupt());
+  });
+  const bundleHash = node.putBundle(run.takeBundle());
+  managed?.shareBundle?.(bundleHash);
+  const { onCoordinatorLoss = scenario.policies.onCoordinatorLoss, maxCost: costUsdMax } = flags;
+  const limits = { onCoordinatorLoss, wallMsMax: scenario.deadlineMs, costUsdMax };
+  sendCommand({ order: 'manifest', manifest: makeManifest({ runId, scenario, plan, bundleHash, ...scenario.policies, ...limits }) });
+  managed?.watch?.(print, (why) => {
+    givenUp = why;
+    node.signal('now');
+  });
+
+  void keepPolling();
+  const left = await seed.exited.then((exit) => givenUp ?? exit);
+  hasLeft = true;
+  ending ??= left.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
+  await managed?.end({ phase: node.status().phase, interrupts });
+  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended early' }) : null;
+  return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, left };
+}

@@ -1,0 +1,69 @@
+// Sizes the load generator for a given load, as instances from the price tables. It scales the plan to that load,
+// replaces the declared costs with the CPU time that the search measured, and lets app/launch/instance-mix.ts choose as for a
+// launch.
+
+import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
+import type { Shard } from '../../plan/plan-types.ts';
+import { sum } from '../../stats/numbers.ts';
+import { generatorCores } from '../../results/capacity/results.ts';
+import type { CpuSplit, GeneratorSize, SearchStep } from '../../results/capacity/types.ts';
+import type { LaunchedPlan } from '../launch/cost.ts';
+import { formatOnFlags, selectInstances } from '../launch/instance-mix.ts';
+import { currentPrices } from '../launch/price-tables.ts';
+import type { PreparedSearch } from './prepare.ts';
+
+/** Returns the first region of each provider. */
+const defaultRegions = (): string[] =>
+  [...currentPrices().values()].flatMap(({ provider, regions: [first], isOwn }) =>
+    isOwn || !first ? [] : [`${provider}:${first.region}`],
+  );
+
+/** Returns the plan with `factor` times the endpoints, at their declared costs. */
+export function scaledPlan({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
+  const shards = plan.shards
+    .filter(({ kind }) => kind === 'endpoints')
+    .map((shard) => ({
+      ...shard,
+      activeMax: Math.ceil(shard.activeMax * factor),
+      costMillicores: scenario.groups[shard.groupIndex]!.costMillicores * shard.activeMax * factor,
+    }));
+  return { scenario, plan: { ...plan, shards, activeMax: Math.ceil(plan.activeMax * factor) } };
+}
+
+const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMillicores }) => costMillicores));
+
+export const instancesInRegions = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof selectInstances> =>
+  selectInstances(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
+
+/** Returns null if no step passed. */
+export async function generatorSize(
+  { run, rules }: PreparedSearch,
+  { steps, split }: { readonly steps: readonly SearchStep[]; readonly split: CpuSplit | null },
+  load: number,
+  mix: readonly string[],
+): Promise<GeneratorSize | null> {
+  const cores = generatorCores(steps, load);
+  if (cores === null) return null;
+  const { scenario, plan } = scaledPlan(run, load / rules.from);
+  const types: GeneratorSize['types'][number][] = [];
+  const costFactors = new Map<string, number>();
+  for (const [type, own] of Map.groupBy(plan.shards, (shard) => shard.type)) {
+    const share = split !== null && 'shares' in split ? split.shares.get(type) : undefined;
+    const ownCores = cores * (share?.value ?? costOf(own) / costOf(plan.shards));
+    types.push({ type, cores: ownCores, ...(share && { share }) });
+    costFactors.set(type, (ownCores * 1000) / costOf(own));
+  }
+  const shards = plan.shards.map((shard) => ({ ...shard, costMillicores: shard.costMillicores * costFactors.get(shard.type)! }));
+  const planned = { scenario, plan: { ...plan, shards } };
+  const machines: GeneratorSize['machines'][number][] = [];
+  for (const regions of mix.length > 0 ? [mix] : defaultRegions().map((place) => [place])) {
+    const place = regions.join(', ');
+    const found = await instancesInRegions(planned, regions);
+    machines.push(
+      found.ok
+        ? { place, on: formatOnFlags(found.value) }
+        : { place, on: null, problem: found.problems.map(({ message }) => message).join('; ') },
+    );
+  }
+  return { load, cores, types, ...(split !== null && 'why' in split && { whyDeclared: split.why }), machines };
+}

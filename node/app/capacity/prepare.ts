@@ -1,0 +1,160 @@
+// Validates a capacity search before anything starts, and prepares its constant-load scenario, thresholds and rules.
+
+import { dirname } from 'node:path';
+import { writeConstantLoadScenario } from '../../scenario/constant-load.ts';
+import { isAddress } from '../../scenario/quick.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { meanDurationOf } from '../../plan/arrivals.ts';
+import type { Plan, Shard } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { curvePeak } from '../../plan/load-profile.ts';
+import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { requestRules } from '../../results/aggregate/request-tally.ts';
+import { roundLoad } from '../../results/capacity/search.ts';
+import { type CapacityCriteria, isCapacityThreshold, type SecondAggregationConfig } from '../../results/capacity/seconds.ts';
+import type { SearchConfig, Sizing } from '../../results/capacity/types.ts';
+import type { Extras } from '../options/extras.ts';
+import { type PreparedRun, prepareRead, type ScenarioFlags } from '../run/prepare-run.ts';
+import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
+
+export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
+  readonly upTo: number;
+  readonly from?: number;
+  readonly precision: number;
+  readonly hold: number;
+  readonly for: number;
+}
+
+export interface PreparedSearch {
+  /** The run, planned at the starting load. */
+  readonly run: PreparedRun;
+  /** The scenario at the upper limit. */
+  readonly highest: ValidScenario;
+  readonly unit: Sizing['unit'];
+  readonly rules: SearchConfig;
+  readonly criteria: CapacityCriteria;
+  readonly reading: SecondAggregationConfig;
+  readonly lengthMs: number;
+  readonly notes: readonly string[];
+}
+
+/** Ramp time for adding endpoints. */
+export const RAMP_MS = 3000;
+/** Four doublings give the five points that a fit needs. */
+const FROM_FRACTION = 1 / 16;
+/** Maximum factor of a scale command. */
+const FACTOR_MAX = 100;
+/** A shorter hold cannot show drift. The maximum exists because a step's windows are kept in memory. */
+const HOLD_S_MIN = 4;
+const HOLD_S_MAX = 300;
+const PATIENCE_HOLDS = 6;
+/** Shards are sized at the starting load and only grow. With fewer, nodes and workers would be loaded unevenly. */
+const SHARDS_PER_NODE = 16;
+
+const endpointShards = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
+
+/** Returns a smaller shard size if the plan has too few shards for `nodes` nodes. */
+function finerShards({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
+  const sizes = endpointShards(plan).map(({ activeMax }) => activeMax);
+  if (scenario.shardEndpoints !== null || sizes.length >= nodes * SHARDS_PER_NODE) return undefined;
+  return Math.max(1, Math.min(...sizes, Math.floor(plan.activeMax / (nodes * SHARDS_PER_NODE))));
+}
+
+function problemsOf({ from, upTo, holdS, isWhole }: SearchConfig, { thresholds }: CapacityCriteria, lengthMs: number): Problem[] {
+  const problems: Problem[] = [];
+  const addProblem = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
+  if (thresholds.length === 0)
+    addProblem(
+      'the scenario has no threshold that defines overload',
+      'add one under thresholds:, for example http_req_duration: p(95)<500',
+    );
+  if (from > upTo || from * FACTOR_MAX < upTo)
+    addProblem(`--from ${from} is out of range for --up-to ${upTo}`, `use ${upTo / FACTOR_MAX} to ${upTo}`);
+  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) addProblem('this load is counted in users', 'use whole numbers');
+  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) addProblem(`--hold ${holdS}s is out of range`, `use ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
+  if (lengthMs < 2000 * holdS) addProblem('--for leaves no time for a step', 'a search takes about forty times --hold');
+  return problems;
+}
+
+function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, criteria: CapacityCriteria): string[] {
+  const notes = thresholds
+    .filter((each) => !criteria.thresholds.includes(each))
+    .map(({ selectorText, expressionText, nodeLabels }) => {
+      const subject = nodeLabels === undefined ? 'a whole run' : 'a subset of the nodes';
+      return `Not evaluated, because it applies to ${subject}: ${selectorText} ${expressionText}.`;
+    });
+  if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is ignored: a failed threshold lowers the load instead.');
+  if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
+  if (meetings !== null) notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger.`);
+  if (new Set(groups.map(({ load }) => load.unit)).size > 1)
+    notes.push('Groups with a rate are not counted as users; they grow in proportion.');
+  return notes;
+}
+
+/**
+ * `nodes` is the node count of a multi-machine swarm. Fails with QUILT_SIZE, or with the scenario's problems as written
+ * or at the upper limit.
+ */
+export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
+  const read = await readScenarioFile(file, flags.variable, extras.folder);
+  if (!read.ok) return read;
+  const { scenario, types, variables } = read.value;
+  const { groups } = scenario;
+  const isWhole = groups.some(({ load }) => load.unit === 'endpoints');
+  const unit = isWhole ? 'endpoints' : 'rate';
+  const metrics = [...types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  const criteria = {
+    metrics,
+    thresholds: scenario.thresholds.filter((each) => each.nodeLabels === undefined && isCapacityThreshold(each, metrics)),
+  };
+  const { upTo, from = isWhole ? Math.ceil(upTo * FROM_FRACTION) : roundLoad(upTo * FROM_FRACTION, false), for: lengthMs } = flags;
+  const holdS = Math.round(flags.hold / 1000);
+  // Arrivals accumulate for as long as they stay.
+  const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanDurationOf(stay) / 1000 : 0)));
+  const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: PATIENCE_HOLDS * holdS + 2 * stayS };
+  const problems = problemsOf(rules, criteria, lengthMs);
+  if (problems.length > 0) return fail(...problems);
+
+  const peak = sum(groups.map(({ load }) => (load.unit === unit ? curvePeak(load.segments) : 0)));
+  const readAt = async (load: number, shardEndpoints?: number) => {
+    const text = writeConstantLoadScenario(read.value.text, scenario, {
+      factor: load / peak,
+      rampMs: RAMP_MS,
+      holdMs: lengthMs,
+      shardEndpoints,
+    });
+    const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
+    if (level.ok) return ok({ ...read.value, ...level.value, text });
+    // Omit source positions, because they refer to generated text.
+    const at = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
+    return fail(...level.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${at}: ${message}`, hint })));
+  };
+  const prepareFirst = async (shardEndpoints?: number): Promise<Result<PreparedRun>> => {
+    const first = await readAt(from, shardEndpoints);
+    return first.ok ? prepareRead(file, first.value, flags.tag, extras) : first;
+  };
+  const highest = await readAt(upTo);
+  if (!highest.ok) return highest;
+  const usual = await prepareFirst();
+  const finer = usual.ok ? finerShards(usual.value, nodes) : undefined;
+  const run = finer === undefined ? usual : await prepareFirst(finer);
+  if (!run.ok) return run;
+  if (endpointShards(run.value.plan).length < nodes) {
+    const message = `the starting load of ${from} has too few shards for ${nodes} nodes: some would stay idle at any load`;
+    return fail({ code: 'QUILT_SIZE', message, hint: 'use a higher --from, or fewer nodes' });
+  }
+  const userGroups = new Set(groups.filter(({ load }) => load.unit === 'endpoints').map(({ name }) => name));
+  const reading = { rules: requestRules(types), userGroups };
+  return ok({
+    run: run.value,
+    highest: highest.value.scenario,
+    unit,
+    rules,
+    criteria,
+    reading,
+    lengthMs,
+    notes: notesOf(scenario, criteria),
+  });
+}

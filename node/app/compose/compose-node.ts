@@ -1,0 +1,274 @@
+// Assembles a node from its real components: data folder, identity, store, log, mesh, workers and control socket.
+// `seed`, `join` and `run` all use it. Environment errors (a locked or full folder, a port in use, another user's key)
+// are returned as problems before the node starts.
+
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+import { join } from 'node:path';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { loadOrMakeIdentity, verifyByKey, verifyByNode } from '../../adapters/identity.ts';
+import { createLogger } from '../../adapters/logger.ts';
+import type { Mesh } from '../../adapters/mesh/types.ts';
+import { readSentBytes } from '../../adapters/network-bytes.ts';
+import { openFilesMax } from '../../adapters/open-files.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { isRelayedAddress } from '../../base/multiaddr.ts';
+import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
+import type { Capabilities, NodeRole } from '../../core/messages.ts';
+import type { MachinePrice } from '../../results/aggregate/spending.ts';
+import type { MeshHandlers, SpawnWorker } from '../../runtime/dependencies.ts';
+import { type ControlServer, serveControl, socketPathOf } from '../../runtime/control.ts';
+import { startWorkersEarly } from '../../runtime/worker-pool/early-workers.ts';
+import type { ReadScenario } from '../../runtime/load-run.ts';
+import { makeFolder } from '../../runtime/make-folder.ts';
+import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
+import type { NodeExit, NodeProcess, NodeProcessInit } from '../../runtime/node-contract.ts';
+import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
+import { endpointTypeNames } from '../../runtime/registry/endpoint-registry.ts';
+import { openRunFolder } from '../../runtime/run-folder.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { createSpendMeter } from '../../runtime/telemetry/spend-meter.ts';
+import { createWorkerSpawner } from '../../runtime/worker-pool/worker-process.ts';
+import { createMachineMeter } from '../../faults/scout/meters/load-machine.ts';
+import { createEntryCodec } from '../../core/codec/entry-codec.ts';
+import { createMessageCodec } from '../../core/codec/message-codec.ts';
+import { isSignedCommand } from '../../core/codec/command-signing.ts';
+import { entryPaths } from '../entry-paths.ts';
+import { openNodeStore, tryInFolder } from './node-store.ts';
+import { summaryText } from '../run-report.ts';
+
+/** Time that a patient node waits without a coordinator, such as a laptop that lost its network or a machine being migrated. */
+const ALONE_MS_MAX = 60_000;
+
+/** Up to this many nodes, a seed that is the only voter (and so holds no lease) skips the statistics thread and its startup time. */
+const UNTHREADED_NODES_MAX = 50;
+
+export interface ComposeInit {
+  /**
+   * Waits longer for a coordinator. For a node that carries no load and shows the run to users, or that exits with the
+   * seed's process anyway.
+   */
+  readonly isPatient?: boolean;
+  readonly swarm: { readonly swarmId: string; readonly swarmKey: Uint8Array; readonly operatorKey: Uint8Array };
+  readonly expectNodes: number;
+  readonly witnesses: number;
+  /** See `Ticket`. */
+  readonly isLedBySeed?: boolean | undefined;
+  readonly minNodes?: number | undefined;
+  readonly coordinatorTimeoutMs?: number | undefined;
+  /** Peer ID of the node that leads the first term. Default: this node. */
+  readonly founder?: string | undefined;
+  /** Multiaddrs of the nodes to dial first. Empty for the first seed. */
+  readonly seeds: readonly string[];
+  readonly dataFolder: string;
+  /** Receives the log entries, and the report if this node coordinates. */
+  readonly runFolder: string;
+  readonly listen: readonly string[];
+  readonly announce: readonly string[];
+  readonly labels: Readonly<Record<string, string>>;
+  /** Price of this node's machine, or null if it is free or unknown. */
+  readonly price: MachinePrice | null;
+  readonly role: NodeRole;
+  /** Cores that a load node may use. Fractional if several nodes share the machine. */
+  readonly cores?: number;
+  readonly workers?: number;
+  /** Peers cannot dial this node, so it reserves a relay slot at the seeds before it sends its hello. */
+  readonly isRelayed?: boolean;
+  /** False for a node that must never be a voter, such as a spot instance. Scouts never vote. */
+  readonly isVoter?: boolean;
+  /** If the swarm has not formed within this time, all nodes exit with 113. */
+  readonly formMsMax: number;
+  readonly version: string;
+  /** Folder of the simulator builds. */
+  readonly extrasFolder?: string | null | undefined;
+  readonly artifacts?: ArtifactsOptions;
+  readonly outputs?: OutputsOptions | undefined;
+  /** For a scout: its host meters and its fault executor. */
+  readonly host?: Required<Pick<NodeProcessInit, 'ownSeries' | 'scout'>>;
+}
+
+export interface ComposedNode {
+  readonly node: NodeProcess;
+  readonly addresses: () => readonly string[];
+  /** Whether the mesh has any peer, and if not, why. */
+  readonly seedState: Mesh['seedState'];
+  /** Resolves after the control socket is closed. */
+  readonly exited: Promise<NodeExit>;
+}
+
+/** Capabilities report the installed memory, because the amount that other processes leave free is unknown here. */
+const BYTES_PER_MB = 1024 * 1024;
+
+/** Counts the starts with this folder, so that peers can distinguish a restarted node's hello from its old one. */
+function nextIncarnation(folder: string): number {
+  const path = join(folder, 'incarnation');
+  let last = 0;
+  try {
+    last = Number(readFileSync(path, 'utf8')) || 0;
+  } catch {
+    // First start.
+  }
+  writeFileSync(path, String(last + 1), { flush: true });
+  return last + 1;
+}
+
+async function capabilitiesOf({ role, cores = 0, labels }: ComposeInit): Promise<Capabilities> {
+  const memoryMb = Math.round(totalmem() / BYTES_PER_MB);
+  if (role !== 'load') return { types: [], cores: 0, memoryMb, capacityMillicores: 0, labels };
+  return { types: await endpointTypeNames(), cores, memoryMb, capacityMillicores: Math.round(cores * 1000), labels };
+}
+
+/** Buffers mesh events until the node exists. Only connections occur in that time. */
+function lateHandlers(): MeshHandlers & { bind(handlers: MeshHandlers): void } {
+  let target: MeshHandlers | null = null;
+  const early = new Set<string>();
+  return {
+    bind(handlers) {
+      target = handlers;
+      for (const peer of early) handlers.peerUp(peer);
+    },
+    gossip: (from, topic, bytes) => target?.gossip(from, topic, bytes),
+    message: (from, bytes) => target?.message(from, bytes),
+    delivery: (from, bytes) => target?.delivery?.(from, bytes),
+    request: (from, protocol, bytes) => target?.request(from, protocol, bytes) ?? Promise.reject(new Error('not ready')),
+    peerUp: (peer) => (target === null ? early.add(peer) : target.peerUp(peer)),
+    peerDown: (peer) => (target === null ? early.delete(peer) : target.peerDown(peer)),
+  };
+}
+
+const workerSpawnerIn = (dataFolder: string): SpawnWorker =>
+  createWorkerSpawner({ scriptPath: entryPaths().worker, logPath: join(dataFolder, 'workers.log'), runtimePath: process.execPath });
+
+export async function composeNode(init: ComposeInit): Promise<Result<ComposedNode>> {
+  const { swarm, dataFolder } = init;
+  const folderProblem = tryInFolder(dataFolder, () => makeFolder(join(dataFolder, 'work'), 0o700));
+  if (folderProblem !== null) return fail(folderProblem);
+  const identity = loadOrMakeIdentity(join(dataFolder, 'node.key'));
+  if (!identity.ok) return identity;
+  const self = identity.value;
+  const entryCodec = createEntryCodec(swarm.swarmId);
+  const store = await openNodeStore(dataFolder, swarm.swarmId, entryCodec);
+  if (!store.ok) return store;
+  // Write the PID only after the store is locked, because another process may own the folder.
+  const pidProblem = tryInFolder(dataFolder, () => writeFileSync(join(dataFolder, 'pid'), `${process.pid}\n`));
+  if (pidProblem !== null) {
+    await store.value.close();
+    return fail(pidProblem);
+  }
+  const workerCount = init.role === 'load' ? (init.workers ?? 0) : 0;
+  const spawnWorker = startWorkersEarly(workerSpawnerIn(dataFolder), workerCount);
+  // Imported here, so that the workers load their code in parallel.
+  const [{ createMesh }, { startNode }] = await Promise.all([import('../../adapters/mesh.ts'), import('../../runtime/node-process.ts')]);
+  const log = createLogger({ path: join(dataFolder, 'node.log'), fields: { node: self.nodeId.slice(-6) } });
+  const handlers = lateHandlers();
+  const mesh = await createMesh({
+    privateKey: self.seed,
+    swarmKey: swarm.swarmKey,
+    swarmId: swarm.swarmId,
+    listen: init.listen,
+    announce: init.announce,
+    seeds: init.seeds,
+    relay: init.role === 'witness',
+    relayed: init.isRelayed === true,
+    handlers,
+  });
+  if (!mesh.ok) {
+    await store.value.close();
+    return mesh;
+  }
+  const isLedBySeed = init.isLedBySeed === true;
+  const config: NodeConfig = {
+    self: self.nodeId,
+    role: init.role,
+    voter: isLedBySeed ? init.role === 'witness' : init.role !== 'scout' && init.isVoter !== false,
+    founder: init.founder ?? self.nodeId,
+    capabilities: await capabilitiesOf(init),
+    addresses: init.isRelayed === true ? await relayedAddresses(mesh.value) : mesh.value.addresses(),
+    version: init.version,
+    expectNodes: init.expectNodes,
+    expectWitnesses: init.witnesses,
+    minNodes: init.minNodes,
+    isLedBySeed,
+    ...timesOf(init),
+    randomSeed: randomBytes(4).readUInt32LE(),
+    incarnation: nextIncarnation(dataFolder),
+    seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),
+    verifyCommand: (order) => isSignedCommand(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
+  };
+  const node = startNode({
+    swarmId: swarm.swarmId,
+    privateKey: self.seed,
+    config,
+    restored: await store.value.restore(self.nodeId),
+    clock: createRuntimeClock(monotonicNowMs, wallNowMs),
+    log,
+    mesh: mesh.value,
+    store: store.value,
+    codec: createMessageCodec(entryCodec),
+    verifyEntry: (entry) => entryCodec.isSigned(entry, verifyByNode),
+    dataFolder,
+    runFolder: openRunFolder(init.runFolder),
+    spawnWorker,
+    workerCount,
+    openFilesMax: openFilesMax(),
+    readScenario: readScenarioLater,
+    extrasFolder: init.extrasFolder ?? undefined,
+    renderSummary: summaryText,
+    statisticsPath: init.isLedBySeed === true && init.expectNodes <= UNTHREADED_NODES_MAX ? undefined : entryPaths().statistics,
+    ownSeries: ownSeriesOf(init),
+    artifacts: init.artifacts,
+    outputs: init.outputs,
+    ...init.host,
+  });
+  handlers.bind(node.handlers);
+  const control = await openControl(dataFolder, node);
+  const exited = node.exited.then(async (exit) => {
+    await control?.close();
+    return exit;
+  });
+  return ok({ node, addresses: () => mesh.value.addresses(), seedState: () => mesh.value.seedState(), exited });
+}
+
+function timesOf(init: ComposeInit): Pick<NodeConfig, 'timing' | 'isolatedMsMax'> {
+  const timing = { ...timingFor(init), formMsMax: init.formMsMax };
+  if (init.isPatient !== true) return { timing };
+  return { timing, isolatedMsMax: ALONE_MS_MAX + Math.max(0, timing.coordinatorTimeoutMs - COORDINATOR_TIMEOUT_MS.default) };
+}
+
+function ownSeriesOf({ price, role }: ComposeInit): NodeProcessInit['ownSeries'] {
+  const meters: NodeProcessInit['ownSeries'][] = [
+    ...(price === null ? [] : [createSpendMeter({ price, wallNowMs, sentBytes: readSentBytes })]),
+    ...(role === 'load' ? [createMachineMeter()] : []),
+  ];
+  return (durationMs) => meters.flatMap((meter) => meter(durationMs));
+}
+
+const RELAY_POLL_MS = 100;
+const RELAY_POLLS_MAX = 150;
+
+/**
+ * Waits for a relay slot, because the hello carries the addresses. Without one after 15 s the node can still dial out,
+ * which suffices for membership.
+ */
+async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  for (let polls = 0; polls < RELAY_POLLS_MAX; polls++) {
+    const relayed = mesh.addresses().filter((address) => isRelayedAddress(address));
+    if (relayed.length > 0) return relayed;
+    await wait(clock, RELAY_POLL_MS);
+  }
+  return [];
+}
+
+/** Loaded lazily: the parser is a third of the program, and a node that is waiting for its run does not need it. */
+const readScenarioLater: ReadScenario = async (source) => (await import('../plan/read-scenario.ts')).readScenario(source);
+
+/** The socket is optional. Without it, only local `status` cannot see the node. */
+async function openControl(dataFolder: string, node: NodeProcess): Promise<ControlServer | null> {
+  try {
+    return await serveControl(socketPathOf(dataFolder), (request) => node.control(request));
+  } catch {
+    return null;
+  }
+}

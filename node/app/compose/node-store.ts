@@ -1,0 +1,53 @@
+// Opens the store in a node's data folder. Restored entries are verified against their authors' signatures. Stored
+// windows are not verified again, so data that another swarm left in the folder is moved aside to keep it from being
+// counted.
+
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { verifyByNode } from '../../adapters/identity.ts';
+import { openStore, type Store } from '../../adapters/store.ts';
+import { fail, type Problem, type Result } from '../../base/errors.ts';
+import { BATCH_LOG_FILE } from '../../runtime/statistics/replica-runner.ts';
+import type { EntryCodec } from '../../core/codec/entry-codec.ts';
+
+/** The parts of a data folder that belong to one swarm. */
+const SWARM_PARTS = ['store', BATCH_LOG_FILE, 'report'];
+
+export function tryInFolder(folder: string, prepare: () => void): Problem | null {
+  try {
+    prepare();
+    return null;
+  } catch (error) {
+    return {
+      code: 'QUILT_DATA_FOLDER',
+      message: `cannot write to the data folder ${folder}: ${(error as Error).message}`,
+      hint: 'use another folder with --data, or free some space',
+    };
+  }
+}
+
+function moveAside(dataFolder: string): void {
+  const target = join(dataFolder, 'earlier', new Date(wallNowMs()).toISOString().replaceAll(':', '-'));
+  mkdirSync(target, { recursive: true, mode: 0o700 });
+  for (const part of SWARM_PARTS) if (existsSync(join(dataFolder, part))) renameSync(join(dataFolder, part), join(target, part));
+}
+
+export async function openNodeStore(dataFolder: string, swarmId: string, codec: EntryCodec): Promise<Result<Store>> {
+  const open = (): Promise<Result<Store>> =>
+    openStore({ folder: join(dataFolder, 'store'), codec, verifyEntry: (entry) => codec.isSigned(entry, verifyByNode) });
+  // The store's lock shows that no other process uses the folder.
+  const store = await open();
+  if (!store.ok) return store;
+  const idPath = join(dataFolder, 'swarm-id');
+  // Earlier releases wrote no ID, but every node that has run has an incarnation file.
+  const isOwn = existsSync(idPath) ? readFileSync(idPath, 'utf8') === swarmId : !existsSync(join(dataFolder, 'incarnation'));
+  if (!isOwn) await store.value.close();
+  const problem = tryInFolder(dataFolder, () => {
+    if (!isOwn) moveAside(dataFolder);
+    writeFileSync(idPath, swarmId, { flush: true });
+  });
+  if (problem === null) return isOwn ? store : open();
+  await store.value.close();
+  return fail(problem);
+}

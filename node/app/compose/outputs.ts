@@ -1,0 +1,160 @@
+// Implements `--out NAME=ARG` and `--metrics-listen HOST:PORT`: the registry of outputs, opening them on this node, and
+// the arguments for other nodes. Network outputs are passed to every node, because each sends its own metrics. Files
+// are written only where the run folder is. Headers may be secret and are never passed on; each node reads its own
+// environment.
+
+import { randomBytes } from 'node:crypto';
+import { Option } from 'commander';
+import { environmentVariable, unsetVariable } from '../../adapters/environment.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { ListenAddress } from '../../base/host-port.ts';
+import { suggestion } from '../../base/suggest.ts';
+import { junit } from '../../results/outputs/junit.ts';
+import { markdown } from '../../results/outputs/markdown.ts';
+import { otlp } from '../../results/outputs/otlp.ts';
+import type { OpenNodeOutput, OutputType, SummaryOutput } from '../../results/outputs/output.ts';
+import { prometheusRemoteWrite } from '../../results/outputs/prometheus-rw.ts';
+import { openRowFile, type RowFile } from '../../results/outputs/row-file.ts';
+import { startScrapeServer } from '../../results/outputs/scrape.ts';
+import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
+import { listenArgument } from '../finish.ts';
+import { RUN_OUTPUTS } from './run-outputs.ts';
+
+/** To add an output, add a row here and a module in node/results/outputs. */
+const OUTPUTS: Readonly<Record<string, OutputType>> = {
+  otlp,
+  'prometheus-rw': prometheusRemoteWrite,
+  ...RUN_OUTPUTS,
+  junit,
+  md: markdown,
+};
+
+export interface OutputFlags {
+  readonly out: readonly string[];
+  readonly metricsListen?: ListenAddress;
+}
+
+const HEADER_VARIABLES = ['OTEL_EXPORTER_OTLP_HEADERS', 'QUILT_OUT_HEADERS'] as const;
+const PORT_MAX = 65_535;
+
+const ABOUT = Object.entries(OUTPUTS)
+  .map(([name, { about }]) => `${name} (${about})`)
+  .join(', ');
+
+export const outputOptions = (): readonly Option[] => [
+  new Option('--out <name=argument>', `export metrics or results to an output: ${ABOUT}; repeatable`)
+    .argParser((text: string, all: readonly string[]) => [...all, text])
+    .default([], ''),
+  new Option(
+    '--metrics-listen <host:port>',
+    'serve Prometheus metrics at http://HOST:PORT/metrics on every node; HOST defaults to localhost, and local nodes use PORT, PORT+1, ...',
+  ).argParser(listenArgument),
+];
+
+interface NamedOutput {
+  readonly name: string;
+  readonly argument: string;
+  readonly type: OutputType;
+}
+
+function parseOut(text: string): Result<NamedOutput> {
+  const at = text.indexOf('=');
+  const name = at < 0 ? text : text.slice(0, at);
+  const type = Object.hasOwn(OUTPUTS, name) ? OUTPUTS[name] : undefined;
+  if (type === undefined) {
+    return fail({ code: 'QUILT_OUT', message: `--out ${name}: unknown output`, hint: suggestion(name, Object.keys(OUTPUTS)) });
+  }
+  if (at < 0) return fail({ code: 'QUILT_OUT', message: `--out ${name} needs a destination`, hint: `--out ${name}=..., ${type.about}` });
+  return ok({ name, argument: text.slice(at + 1), type });
+}
+
+const random = (): number => randomBytes(4).readUInt32LE() / 2 ** 32;
+
+/**
+ * Opens the requested outputs, or returns undefined if there are none. `keepsRun` means that this node has the run
+ * folder. All problems are reported together, and the metrics port is opened only if there are none.
+ */
+export async function openOutputs(
+  flags: OutputFlags,
+  { keepsRun }: { readonly keepsRun: boolean },
+): Promise<Result<OutputsOptions | undefined>> {
+  const { out, metricsListen } = flags;
+  if (out.length === 0 && metricsListen === undefined) return ok(undefined);
+  const node: OpenNodeOutput[] = [];
+  const run: RowFile[] = [];
+  const problems: Problem[] = [];
+  const keep = <T>(result: Result<T>, list: T[]): void => {
+    if (result.ok) list.push(result.value);
+    else problems.push(...result.problems);
+  };
+  for (const text of out) {
+    const parsed = parseOut(text);
+    if (!parsed.ok) {
+      problems.push(...parsed.problems);
+      continue;
+    }
+    const { name, argument, type } = parsed.value;
+    const context = { environment: environmentVariable, random };
+    if (type.scope === 'summary') keep(keepsRun ? type.check(argument) : fail(needsRunFolder(name)), []);
+    else if (type.scope === 'node') keep(type.check(argument, context), node);
+    else if (keepsRun) keep(openRowFile(name, argument), run);
+    else problems.push(needsRunFolder(name));
+  }
+  if (problems.length > 0) return fail(...problems);
+  const scrape = metricsListen === undefined ? ok(null) : await startScrapeServer(metricsListen);
+  return scrape.ok ? ok({ node, run, runTypes: RUN_OUTPUTS, scrape: scrape.value }) : scrape;
+}
+
+const needsRunFolder = (name: string): Problem => ({
+  code: 'QUILT_OUT',
+  message: `--out ${name} only works with run, seed and launch, because files are written where the run folder is`,
+});
+
+/** Returns the outputs that receive the summary. */
+export const summaryOutputs = ({ out }: OutputFlags): readonly SummaryOutput[] =>
+  out.flatMap((text) => {
+    const parsed = parseOut(text);
+    if (!parsed.ok || parsed.value.type.scope !== 'summary') return [];
+    const opened = parsed.value.type.check(parsed.value.argument);
+    return opened.ok ? [opened.value] : [];
+  });
+
+/** Keeps the receivers' credentials from workers and from the programs that a scenario starts. */
+export function forgetHeaders(): void {
+  for (const name of HEADER_VARIABLES) unsetVariable(name);
+}
+
+/** Returns the header variables that are set here, which remote machines will lack. */
+export const headersSet = (): readonly string[] => HEADER_VARIABLES.filter((name) => environmentVariable(name) !== undefined);
+
+/** Whether any output is passed to other nodes. */
+export const sendsFromNodes = ({ out }: OutputFlags): boolean => nodeOuts(out).length > 0;
+
+const nodeOuts = (out: readonly string[]): string[] =>
+  out.filter((text) => {
+    const parsed = parseOut(text);
+    return parsed.ok && parsed.value.type.scope === 'node';
+  });
+
+const listenArgs = ({ host, port }: ListenAddress): string[] => ['--metrics-listen', `${host.includes(':') ? `[${host}]` : host}:${port}`];
+
+/** Returns the output arguments for nodes on separate machines. */
+export const outputArgs = ({ out, metricsListen }: OutputFlags): string[] => [
+  ...nodeOuts(out).flatMap((text) => ['--out', text]),
+  ...(metricsListen === undefined ? [] : listenArgs(metricsListen)),
+];
+
+/** Returns the output arguments for local node `index` (from 1), which listens on the given port plus `index`. */
+export function localOutputArgs({ out, metricsListen }: OutputFlags, index: number): string[] {
+  const args = outputArgs({ out });
+  if (metricsListen === undefined) return args;
+  const { host, port } = metricsListen;
+  return [...args, ...listenArgs({ host, port: port === 0 ? 0 : port + index })];
+}
+
+/** Nodes that share a machine each need a port. */
+export function sharedPortProblem({ metricsListen }: OutputFlags, nodes: number): Problem | null {
+  if (metricsListen === undefined || metricsListen.port === 0 || metricsListen.port + nodes <= PORT_MAX) return null;
+  const message = `--metrics-listen: ${nodes} nodes need consecutive ports from ${metricsListen.port}, which would exceed ${PORT_MAX}`;
+  return { code: 'QUILT_METRICS_LISTEN', message, hint: 'use a lower port, or 0 for any free ports' };
+}

@@ -1,0 +1,98 @@
+// The operator's credentials: creates keys, tickets, manifests and signed commands. The operator key authorizes
+// starting, stopping and scaling a swarm's run. It stays in a file that only its owner can read and is never
+// transmitted. Commands can be submitted through any node, because the log replicates them.
+
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+import { encode } from '@ipld/dag-cbor';
+import { encodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { type Identity, loadIdentity, makeIdentity, saveIdentity } from '../../adapters/identity.ts';
+import type { Result } from '../../base/errors.ts';
+import type { Manifest, OperatorCommand, SignedCommand } from '../../core/messages.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { stripeCounts } from '../../plan/plan.ts';
+import type { NodeLossPolicy, Plan } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { signCommand } from '../../core/codec/command-signing.ts';
+
+const SWARM_KEY_BYTES = 32;
+const ID_BYTES = 6;
+
+/** The identity and keys of a swarm, created before any of its nodes starts. */
+export interface SwarmSecrets {
+  readonly swarmId: string;
+  readonly swarmKey: Uint8Array;
+  readonly operator: Identity;
+}
+
+export function makeSwarm(): SwarmSecrets {
+  return {
+    swarmId: `s${randomBytes(ID_BYTES).toString('hex')}`,
+    swarmKey: new Uint8Array(randomBytes(SWARM_KEY_BYTES)),
+    operator: makeIdentity(),
+  };
+}
+
+export const saveOperatorKey = (folder: string, operator: Identity): Result<null> =>
+  saveIdentity(join(folder, RUN_FILES.operatorKey), operator);
+export const loadOperatorKey = (folder: string): Result<Identity> => loadIdentity(join(folder, RUN_FILES.operatorKey));
+
+export interface TicketInit {
+  readonly seeds: readonly string[];
+  readonly expectNodes: number;
+  readonly witnesses: number;
+  readonly joinWithinMs: number;
+  readonly validMs: number;
+  readonly program: string;
+  readonly isLedBySeed?: boolean;
+  readonly minNodes?: number;
+  readonly coordinatorTimeoutMs?: number;
+  readonly founder?: string;
+}
+
+export function makeTicket(swarm: SwarmSecrets, { validMs, ...rest }: TicketInit): Result<string> {
+  const { swarmId, swarmKey, operator } = swarm;
+  const expiresWallMs = wallNowMs() + validMs;
+  const ticket: Ticket = { swarmId, swarmKey, operatorKey: operator.publicKey, ...rest, expiresWallMs };
+  return encodeTicket(ticket, (bytes) => operator.sign(bytes));
+}
+
+export const makeRunId = (): string => `r${randomBytes(ID_BYTES).toString('hex')}`;
+
+export interface ManifestInit {
+  /** A launch creates the ID before the manifest, in order to tag its instances. */
+  readonly runId?: string;
+  readonly scenario: ValidScenario;
+  readonly plan: Plan;
+  readonly bundleHash: string;
+  readonly onNodeLoss: NodeLossPolicy;
+  readonly onCoordinatorLoss: 'terminate' | 'reelect';
+  readonly wallMsMax: number;
+  readonly costUsdMax?: number | undefined;
+}
+
+export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: ManifestInit): Manifest {
+  const { bundleHash, onNodeLoss, onCoordinatorLoss, wallMsMax } = rest;
+  return {
+    ...(costUsdMax === undefined ? {} : { costUsdMax }),
+    runId: runId ?? makeRunId(),
+    scenarioName: scenario.name,
+    bundleHash,
+    planHash: plan.hash,
+    stripes: stripeCounts(plan),
+    targets: targetsOf(scenario),
+    onNodeLoss,
+    onCoordinatorLoss,
+    wallMsMax,
+    setupMsMax: scenario.setupMsMax,
+    submittedWallMs: wallNowMs(),
+  };
+}
+
+export const signOperatorCommand = (swarmId: string, operator: Identity, order: OperatorCommand): SignedCommand =>
+  signCommand(swarmId, order, (bytes) => operator.sign(bytes));
+
+/** Encodes a signed command for a control request. */
+export const encodeSignedCommand = (order: SignedCommand): string => Buffer.from(encode(order)).toString('base64');

@@ -1,0 +1,395 @@
+// The components that `doctor` checks, one row each: the probe, the impact if it is missing, and the Debian package
+// that provides it. Nothing runs without a required component, and a missing optional one disables a feature. Probes
+// change nothing except for a temporary file. doctor.ts prints the findings and installs packages.
+
+import { spawnSync } from 'node:child_process';
+import { accessSync, constants, existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { availableParallelism, freemem, tmpdir, totalmem } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { openFilesMax } from '../../adapters/open-files.ts';
+import { probeStore } from '../../adapters/store-probe.ts';
+import { linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
+import { connectionsPerWorker } from '../../plan/held-connections.ts';
+import { probeSetpriv } from '../../base/programs/setpriv.ts';
+import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
+
+export interface ProbeResult {
+  isOk: boolean;
+  /** A short description of what was found or what is wrong. */
+  detail: string;
+}
+
+export interface DoctorCheck {
+  name: string;
+  isRequired: boolean;
+  /** The impact on the user if the component is missing. */
+  cost: string;
+  /** One or more package names, separated by spaces. */
+  debianPackage?: string;
+  /** Hint for a component that no package provides. */
+  remedy?: string;
+  /** Checked and installed only with --for-tests. Such a package may start a service, which ordinary users do not want. */
+  isForTests?: boolean;
+  probe: () => ProbeResult | Promise<ProbeResult>;
+}
+
+export interface DoctorFinding extends ProbeResult {
+  name: string;
+  isRequired: boolean;
+  cost: string;
+  debianPackage?: string;
+  remedy?: string;
+}
+
+const runtimeMajorMin = 24;
+/** Below this, a worker hits EMFILE before its core saturates at a few thousand connections. */
+const openFilesMin = 4096;
+/** On a busy machine, some programs take seconds to print their version, and must not be reported as missing. */
+const probeMsMax = 30_000;
+const gibibyte = 1024 ** 3;
+/** With a clock earlier than this release, every ticket would appear not yet valid. */
+const releasedMs = Date.UTC(2026, 0, 1);
+
+/** Returns the full path of a program in PATH, or undefined. */
+export function findExecutable(name: string): string | undefined {
+  for (const folder of (environmentVariable('PATH') ?? '').split(delimiter)) {
+    const path = join(folder, name);
+    try {
+      accessSync(path, constants.X_OK);
+      if (folder !== '' && statSync(path).isFile()) return path;
+    } catch {
+      // Not in this folder; try the next.
+    }
+  }
+  return undefined;
+}
+
+/** Prefers the headless shell, which uses half the CPU. */
+export const chromiumProgram = (): string =>
+  findExecutable('chromium-headless-shell') === undefined ? 'chromium' : 'chromium-headless-shell';
+
+/** Checks that a program exists and prints a version. The exit code is ignored, because SIPp exits with 99 after `-v`. */
+function probeProgram(name: string, versionFlag: string): ProbeResult {
+  const path = findExecutable(name);
+  if (path === undefined) return { isOk: false, detail: 'not found in PATH' };
+  const result = spawnSync(path, [versionFlag], { encoding: 'utf8', timeout: probeMsMax, stdio: ['ignore', 'pipe', 'pipe'] });
+  const line = `${result.stdout}\n${result.stderr}`.split('\n').find((each) => /\d+\.\d+/.test(each));
+  if (result.error !== undefined || line === undefined)
+    return { isOk: false, detail: `${path} exists, but prints no version for ${versionFlag}` };
+  return { isOk: true, detail: line.trim() };
+}
+
+function probeFile(path: string): ProbeResult {
+  return existsSync(path) ? { isOk: true, detail: path } : { isOk: false, detail: `${path} does not exist` };
+}
+
+/** Not cached, because `doctor --install` probes again after installing. */
+function probeParentDeathSignal(): ProbeResult {
+  const setpriv = probeSetpriv();
+  if (setpriv !== null) return { isOk: true, detail: `${setpriv} supports --pdeathsig` };
+  return { isOk: false, detail: 'no setpriv that supports --pdeathsig was found (util-linux 2.33 or newer)' };
+}
+
+function probeRuntime(): ProbeResult {
+  const isOk = Number.parseInt(process.versions.node, 10) >= runtimeMajorMin;
+  return { isOk, detail: `Node ${process.version} on ${process.platform} ${process.arch}` };
+}
+
+/** The store's native addon is prebuilt. An unsupported platform fails here instead of at the first run. */
+async function probeStoreAddon(): Promise<ProbeResult> {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-doctor-'));
+  try {
+    const failure = await probeStore(folder);
+    return { isOk: failure === undefined, detail: failure ?? 'a test database can be opened, written and closed' };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function probeOpenFiles(): ProbeResult {
+  const limit = openFilesMax();
+  if (limit === Number.POSITIVE_INFINITY) return { isOk: true, detail: 'no known limit' };
+  const held = connectionsPerWorker(limit).toLocaleString('en');
+  const ports = `each address has ${portsPerAddress().toLocaleString('en')} ports per target`;
+  return { isOk: limit >= openFilesMin, detail: `${limit} open files per process: a worker can hold ${held} connections; ${ports}` };
+}
+
+function probeMachine(): ProbeResult {
+  const cores = availableParallelism();
+  const detail = `${cores} cores, ${(totalmem() / gibibyte).toFixed(1)} GiB memory, ${(freemem() / gibibyte).toFixed(1)} GiB free`;
+  return { isOk: cores >= 2 && freemem() >= gibibyte / 2, detail };
+}
+
+function probeLoopback(): Promise<ProbeResult> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', (error) => resolve({ isOk: false, detail: error.message }));
+    server.listen(0, '127.0.0.1', () => server.close(() => resolve({ isOk: true, detail: 'can listen on 127.0.0.1' })));
+  });
+}
+
+function probeRunFolder(): ProbeResult {
+  try {
+    const folder = mkdtempSync(join(process.cwd(), '.quilt-doctor-'));
+    try {
+      writeFileSync(join(folder, 'probe'), 'x'.repeat(4096));
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+    return { isOk: true, detail: 'the current folder is writable' };
+  } catch (error) {
+    return { isOk: false, detail: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+function probeClock(): ProbeResult {
+  const isOk = wallNowMs() > releasedMs && Math.abs(wallStepMs()) < 1000;
+  return { isOk, detail: new Date(wallNowMs()).toISOString() };
+}
+
+export const doctorChecks: readonly DoctorCheck[] = [
+  { name: 'runtime', isRequired: true, cost: 'nothing runs', remedy: 'npm ci installs the pinned Node', probe: probeRuntime },
+  {
+    name: 'store',
+    isRequired: true,
+    cost: 'nodes cannot store their log',
+    remedy: 'npm ci, with install scripts allowed',
+    probe: probeStoreAddon,
+  },
+  { name: 'loopback', isRequired: true, cost: 'no local swarm can form', remedy: 'bring up lo; allow local ports', probe: probeLoopback },
+  {
+    name: 'folder',
+    isRequired: true,
+    cost: 'run folders and reports cannot be written',
+    remedy: 'change to a writable folder',
+    probe: probeRunFolder,
+  },
+  {
+    name: 'clock',
+    isRequired: false,
+    cost: 'tickets look expired or not yet valid',
+    remedy: 'set the clock and run an NTP client',
+    probe: probeClock,
+  },
+  {
+    name: 'open files',
+    isRequired: false,
+    cost: 'a worker runs out of connections before it saturates its core',
+    remedy: `ulimit -n ${openFilesMin * 16}`,
+    probe: probeOpenFiles,
+  },
+  {
+    name: 'machine',
+    isRequired: false,
+    cost: 'the generator is short of CPU or memory, which taints its results',
+    remedy: 'use at least two cores and 512 MiB of free memory',
+    probe: probeMachine,
+  },
+  {
+    name: 'packets',
+    isRequired: false,
+    cost: 'RTP and SIP over UDP use node:dgram: about half the packet rate per core, and no kernel drop counters',
+    remedy: 'use 64-bit Linux, and run npm ci with optional dependencies',
+    probe: () => ({
+      isOk: linuxCalls() !== null,
+      detail: linuxCalls() === null ? 'one system call per packet' : 'sendmmsg and recvmmsg through koffi',
+    }),
+  },
+  {
+    name: 'setpriv',
+    isRequired: false,
+    cost: 'after a node is killed with kill -9, its child processes run until they notice the closed pipe',
+    debianPackage: 'util-linux',
+    probe: probeParentDeathSignal,
+  },
+  {
+    name: 'sipp',
+    isRequired: false,
+    cost: 'scenarios that supervise SIPp do not run, and their tests are skipped',
+    debianPackage: 'sip-tester',
+    probe: () => probeProgram('sipp', '-v'),
+  },
+  {
+    name: 'kamailio',
+    isRequired: false,
+    cost: 'the tests against a real SIP registrar and proxy are skipped',
+    debianPackage: 'kamailio',
+    probe: () => probeProgram('kamailio', '-v'),
+  },
+  {
+    name: 'nft',
+    isRequired: false,
+    cost: 'a scout cannot inject network faults on this host, and the tests with kernel packet loss are skipped',
+    debianPackage: 'nftables',
+    probe: () => probeProgram('nft', '--version'),
+  },
+  {
+    name: 'tshark',
+    isRequired: false,
+    cost: 'the tests that verify calls with an independent decoder are skipped',
+    debianPackage: 'tshark',
+    probe: () => probeProgram('tshark', '--version'),
+  },
+  {
+    name: 'python3',
+    isRequired: false,
+    cost: 'the example endpoint in Python does not run, and its test is skipped',
+    debianPackage: 'python3',
+    probe: () => probeProgram('python3', '--version'),
+  },
+  {
+    name: 'chromium-headless-shell',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the console page tests use the slower chromium, or are skipped if that is missing too',
+    debianPackage: 'chromium-headless-shell',
+    probe: () => probeProgram('chromium-headless-shell', '--version'),
+  },
+  {
+    name: 'prometheus',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of --metrics-listen and --out prometheus-rw against a real Prometheus is skipped',
+    debianPackage: 'prometheus',
+    probe: () => probeProgram('prometheus', '--version'),
+  },
+  {
+    name: 'curl',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of launches, and of the examples that use curl, are skipped',
+    debianPackage: 'curl',
+    probe: () => probeProgram('curl', '--version'),
+  },
+  {
+    name: 'git',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that bundle a revision of a repository are skipped',
+    debianPackage: 'git',
+    probe: () => probeProgram('git', '--version'),
+  },
+  {
+    name: 'openssl',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of client certificates is skipped',
+    debianPackage: 'openssl',
+    probe: () => probeProgram('openssl', 'version'),
+  },
+  {
+    name: 'nginx',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of viewers against a real web server are skipped',
+    debianPackage: 'nginx',
+    probe: () => probeProgram('nginx', '-v'),
+  },
+  {
+    name: 'ffmpeg',
+    isRequired: false,
+    isForTests: true,
+    cost: "the tests of viewers against a real web server are skipped, and the target's streams are not verified",
+    debianPackage: 'ffmpeg',
+    probe: () => probeProgram('ffmpeg', '-version'),
+  },
+  {
+    name: 'janus',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of WebRTC against a real media server are skipped',
+    debianPackage: 'janus',
+    probe: () => probeProgram('janus', '--version'),
+  },
+  {
+    name: 'turnserver',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of WebRTC through a real TURN server are skipped',
+    debianPackage: 'coturn',
+    probe: () => probeProgram('turnserver', '--version'),
+  },
+  {
+    name: 'baresip',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests against softphones are skipped',
+    debianPackage: 'baresip-core',
+    probe: () => probeProgram('baresip', '-h'),
+  },
+  {
+    name: 'linphone',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests against softphones are skipped',
+    debianPackage: 'linphone-cli',
+    probe: () => probeFile('/usr/bin/linphone-daemon'),
+  },
+  {
+    name: 'sshd',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of launches over ssh are skipped',
+    debianPackage: 'openssh-server openssh-client',
+    probe: () => probeFile('/usr/sbin/sshd'),
+  },
+  {
+    name: 'debootstrap',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that boot machines are skipped',
+    debianPackage: 'debootstrap',
+    probe: () => probeProgram('debootstrap', '--version'),
+  },
+  {
+    name: 'systemd-nspawn',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that boot machines are skipped',
+    debianPackage: 'systemd-container',
+    probe: () => probeFile('/usr/bin/systemd-nspawn'),
+  },
+  {
+    name: 'ip',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of a swarm over several networks is skipped',
+    debianPackage: 'iproute2',
+    probe: () => probeProgram('ip', '-V'),
+  },
+  {
+    name: 'tc',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests of network delay faults are skipped',
+    debianPackage: 'iproute2',
+    probe: () => probeProgram('tc', '-V'),
+  },
+  {
+    name: 'mkfs.ext4',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the tests that apply every fault type are skipped',
+    debianPackage: 'e2fsprogs',
+    probe: () => probeProgram('mkfs.ext4', '-V'),
+  },
+  {
+    name: 'faketime',
+    isRequired: false,
+    isForTests: true,
+    cost: 'the test of a stepped clock is skipped',
+    debianPackage: 'faketime',
+    probe: () => probeProgram('faketime', '--version'),
+  },
+];
+
+/** Probes every component, in table order. */
+export async function runDoctorChecks(forTests = false): Promise<DoctorFinding[]> {
+  const findings: DoctorFinding[] = [];
+  for (const { probe, isForTests = false, ...check } of doctorChecks)
+    if (forTests || !isForTests) findings.push({ ...check, ...(await probe()) });
+  return findings;
+}

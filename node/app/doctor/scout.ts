@@ -1,0 +1,88 @@
+// `doctor --scout`: checks which metrics and faults a scout would support on this host, as this user. It runs the
+// meters briefly and checks each fault type's prerequisites with its example. Nothing is changed.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { out, print } from '../../adapters/terminal.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import type { ScoutFile } from '../../faults/scout/scout-file.ts';
+import { openHostMeters } from '../../faults/scout/meters/meters.ts';
+import { finish, finishWithProblems } from '../finish.ts';
+import { inspectHost } from '../faults/host-faults.ts';
+import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
+
+interface FaultFinding {
+  readonly type: string;
+  readonly summary: string;
+  /** Null if no scout.yaml was given. */
+  readonly isAllowed: boolean | null;
+  readonly lacks: string | null;
+}
+
+/** Long enough for several kernel clock ticks. */
+const MEASURE_MS = 100;
+
+/** Each meter's name, the prefix of its metrics, and the reason why it may have none. */
+const METERS: readonly (readonly [name: string, start: string, without: string])[] = [
+  ['processor', 'host_cpu', '/proc/stat cannot be read'],
+  ['memory', 'host_memory', '/proc/meminfo cannot be read'],
+  ['pressure', 'host_pressure', 'needs Linux 4.20, and on some hosts psi=1 at boot'],
+  ['disks', 'host_disk_busy', '/proc/diskstats lists no disk in use'],
+  ['file systems', 'host_disk_used', 'no local, writable file system'],
+  ['interfaces', 'host_net_in', 'no interface has had traffic yet'],
+  ['sockets', 'host_sockets', '/proc/net/sockstat cannot be read'],
+  ['container', 'host_cgroup', 'no cgroup of this process has a limit'],
+];
+
+async function examineMeters(file: ScoutFile) {
+  const complaints: string[] = [];
+  const opened = openHostMeters({ file, labels: {}, reportError: (sentence) => complaints.push(sentence) });
+  opened.take(MEASURE_MS);
+  await Promise.all([opened.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
+  const series = opened.take(MEASURE_MS);
+  await opened.settled();
+  await opened.close();
+  const meters = METERS.map(([name, start, without]) => {
+    const found = series.filter(({ metric }) => metric.startsWith(start));
+    return { name, parts: found.flatMap(({ tags }) => Object.values(tags)), lacks: found.length === 0 ? without : null };
+  });
+  return { meters, complaints, seriesCount: series.length };
+}
+
+async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
+  const host = inspectHost();
+  const findings: FaultFinding[] = [];
+  for (const each of (await loadFaultTypes()).values()) {
+    if (each.actor !== 'scout') continue;
+    const { type, summary, options, example } = each;
+    const lacks = process.platform === 'linux' ? await each.missingPrerequisite(host, options.parse(example)) : 'needs Linux';
+    findings.push({ type, summary, isAllowed: allowed === null ? null : allowed === 'all' || allowed.includes(type), lacks });
+  }
+  return findings;
+}
+
+const row = (state: string, name: string, detail: string): void => print(`${state.padEnd(8)}${name.padEnd(14)}${detail}`.trimEnd());
+
+/** Exits with 1 if the file allows a fault that this host cannot apply. */
+export async function doctorScout(path: string | undefined, isJson: boolean): Promise<void> {
+  const host = readScoutHost(path);
+  if (!host.ok) return finishWithProblems(host.problems);
+  const { labels, allow } = host.value;
+  const { meters, complaints, seriesCount } = await examineMeters(host.value);
+  const faults = await examineFaults(path === undefined ? null : allow.faults);
+  const broken = faults.filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null).map(({ type }) => type);
+  if (broken.length > 0) finish('internalFault');
+  if (isJson) return out(JSON.stringify({ ready: broken.length === 0, labels, meters, complaints, seriesCount, faults }, null, 2));
+
+  if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
+  for (const { name, parts, lacks } of meters) row(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
+  for (const complaint of complaints) row('missing', complaint, '');
+  print();
+  for (const { type, summary, isAllowed, lacks } of faults) {
+    if (isAllowed === false) row('denied', type, 'not in allow.faults');
+    else row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
+  }
+  print();
+  if (broken.length > 0) print(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
+  else print(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', except for those missing above'}`);
+}

@@ -1,0 +1,26 @@
+// Locates the entry points of the processes that a node starts, so that they run the same build. From the sources these
+// are node/quilt-swarm.mjs and the TypeScript entry files; in a build they are the files that tools/build.ts writes to
+// dist/. This module's own URL shows which case applies.
+
+import { fileURLToPath } from 'node:url';
+
+export interface EntryPaths {
+  /** Run with process.execPath and a command. */
+  node: string;
+  /** Run with fork. */
+  worker: string;
+  /** The watchdog of a fault on a scout's host. */
+  watchdog: string;
+  /** Run as a worker thread. */
+  statistics: string;
+}
+
+export function entryPaths(moduleUrl: string = import.meta.url): EntryPaths {
+  const isSource = moduleUrl.endsWith('.ts');
+  return {
+    node: fileURLToPath(new URL(isSource ? '../quilt-swarm.mjs' : './quilt-swarm.mjs', moduleUrl)),
+    worker: fileURLToPath(new URL(isSource ? '../runtime/worker/worker.ts' : './worker.mjs', moduleUrl)),
+    watchdog: fileURLToPath(new URL(isSource ? './faults/watchdog-main.ts' : './watchdog.mjs', moduleUrl)),
+    statistics: fileURLToPath(new URL(isSource ? './statistics-main.ts' : './statistics.mjs', moduleUrl)),
+  };
+}

@@ -1,0 +1,61 @@
+// Polls the swarm after a break or heal command until the hosts have responded, and prints each result once. A failed
+// poll is retried, because the fault may have taken down the coordinator. Every wait has a timeout.
+
+import { Option } from 'commander';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { print } from '../../adapters/terminal.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { type ControlTarget, queryNode } from '../control/control-client.ts';
+import { hostResultLines } from './injection-view.ts';
+
+const POLL_MS = 250;
+/** Allows for an election, the dispatch, and a service that is slow to stop or start. */
+const RESPONSE_MS_MAX = 60_000;
+/** Longer than an election. */
+const SILENT_MS_MAX = 10_000;
+
+export const runOption = (): Option => new Option('--run <where>', 'run folder, data folder or ticket (default: the latest run)');
+
+export interface FollowOptions {
+  readonly ids: readonly string[];
+  readonly isOver: (injection: Injection) => boolean;
+  /** Extra time to wait, once these injections are known. */
+  readonly moreMs?: (plays: readonly Injection[]) => number;
+  /** Suppresses the 'applied' state, which is not news when healing. */
+  readonly isHealing?: boolean;
+}
+
+/** Returns the last known state of the injections. `unknown` is the reason why their outcome is unknown, or null. */
+export async function followInjections(
+  target: ControlTarget,
+  options: FollowOptions,
+): Promise<{ plays: Injection[]; unknown: string | null }> {
+  const { ids, isOver, moreMs, isHealing = false } = options;
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  const printed = new Set<string>();
+  const printChanges = ({ id, name, hosts, forMs }: Injection): void => {
+    for (const host of hosts.filter(({ state }) => state !== 'cued' && !(isHealing && state === 'applied'))) {
+      const lines = hostResultLines(`${name} on ${host.name}`, host, forMs === 0);
+      const news = `${id} ${host.node} ${lines[0]}`;
+      if (!printed.has(news)) for (const line of lines) print(line);
+      printed.add(news);
+    }
+  };
+  const startMs = monotonicNowMs();
+  let respondedMs = startMs;
+  let plays: Injection[] = [];
+  while (monotonicNowMs() - startMs < RESPONSE_MS_MAX + (moreMs?.(plays) ?? 0)) {
+    const status = await queryNode<StatusView>(target, { ask: 'status' });
+    if (status.ok) {
+      respondedMs = monotonicNowMs();
+      plays = (status.value.plays ?? []).filter(({ id }) => ids.includes(id));
+      for (const injection of plays) printChanges(injection);
+      if (plays.length === ids.length && plays.every(isOver)) return { plays, unknown: null };
+      if (status.value.phase === 'sealed') return { plays, unknown: 'the run ended before all hosts had responded' };
+    } else if (monotonicNowMs() - respondedMs > SILENT_MS_MAX) return { plays, unknown: 'the swarm stopped responding' };
+    await wait(clock, POLL_MS);
+  }
+  return { plays, unknown: 'not all hosts responded in time' };
+}

@@ -1,0 +1,34 @@
+// The real clock and environment for the scout code, used by scouts, their watchdogs and `quilt-swarm heal`. Programs
+// that they start get no QUILT_* variables, because those hold the ticket and the tag of a fault.
+
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { childEnvironment, systemPath } from '../../adapters/environment.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import type { HostClock, HostRuntime } from '../../faults/scout/host-runtime.ts';
+import { entryPaths } from '../entry-paths.ts';
+
+/** nft and tc are in folders that cron and some logins omit from PATH. */
+const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
+
+const { nowMs, after } = createRuntimeClock(monotonicNowMs, wallNowMs);
+
+const clock: HostClock = {
+  nowMs,
+  at: (atMs, callback) => after(Math.ceil(atMs - nowMs()), callback),
+  until: (atMs, signal) =>
+    new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        signal?.removeEventListener('abort', wake);
+        resolve();
+      };
+      const cancel = clock.at(signal?.aborted ? 0 : atMs, wake);
+      signal?.addEventListener('abort', wake);
+    }),
+};
+
+export function thisMachine(): HostRuntime {
+  const environment = Object.fromEntries(Object.entries(childEnvironment()).filter(([name]) => !name.startsWith('QUILT_')));
+  environment.PATH = [environment.PATH, systemPath(SYSTEM_PATH)].filter(Boolean).join(':');
+  return { clock, environment, watchdogPath: entryPaths().watchdog };
+}

@@ -1,0 +1,35 @@
+// Assembles fault execution on this host for `scout`, `heal` and `doctor`. All of a user's scouts share one journal,
+// which survives a reboot, so `quilt-swarm heal` finds it without configuration. Fault types are loaded on first use.
+
+import { join, resolve } from 'node:path';
+import { environmentVariable } from '../../adapters/environment.ts';
+import type { Result } from '../../base/errors.ts';
+import type { HostProbe } from '../../faults/fault.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import type { ScoutFile } from '../../faults/scout/scout-file.ts';
+import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
+import { FaultJournal } from '../../faults/scout/journal.ts';
+import { healLeftovers, type LeftoverFault } from '../../faults/scout/leftovers.ts';
+import { hostProbeOf } from '../../faults/scout/host-runtime.ts';
+import { stateFolder } from '../state-folder.ts';
+import { thisMachine } from './host-environment.ts';
+
+/** Root's journal does not depend on a home folder, because a service has none and sudo may keep another user's. */
+export function journalFolder(): string {
+  const state = process.geteuid?.() === 0 ? null : stateFolder();
+  return environmentVariable('QUILT_JOURNAL') ?? join(state ?? '/var/lib/quilt-swarm', 'faults');
+}
+
+export const openHostFaultExecutor = (file: ScoutFile, folder = journalFolder()): FaultExecutor =>
+  createScoutExecutor({ file, journal: new FaultJournal(resolve(folder)), machine: thisMachine(), loadTypes: loadFaultTypes });
+
+/** Also reverts faults that are still active. */
+export const healHost = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'all');
+
+/** Reverts only faults that have lost their watchdog or scout. */
+export const healHostLeftovers = (folder = journalFolder()): Promise<Result<LeftoverFault[]>> =>
+  healLeftovers(new FaultJournal(resolve(folder)), thisMachine(), 'orphans');
+
+export const inspectHost = (): HostProbe => hostProbeOf(thisMachine());

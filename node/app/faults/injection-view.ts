@@ -1,0 +1,41 @@
+// Formats the state of a fault injection and the result on each of its hosts, for `break`, `heal` and the console.
+
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+
+/** States that most need the operator's attention come first. */
+const BY_URGENCY: readonly InjectionHost['state'][] = ['stuck', 'applied', 'cued', 'unconfirmed', 'healed', 'refused'];
+
+export const byUrgency = (hosts: readonly InjectionHost[]): InjectionHost[] =>
+  hosts.toSorted((a, b) => BY_URGENCY.indexOf(a.state) - BY_URGENCY.indexOf(b.state));
+
+export function stateOfInjection({ skipped, hosts, forMs }: Injection): InjectionHost['state'] | 'waiting' | 'skipped' | 'done' {
+  if (skipped !== null) return 'skipped';
+  const state = byUrgency(hosts)[0]?.state ?? 'waiting';
+  return state === 'healed' && forMs === 0 ? 'done' : state;
+}
+
+export type HostFaultResult = Pick<InjectionHost, 'state' | 'touched' | 'why' | 'commands'>;
+
+/** `isInstant` means that the fault has nothing to revert. */
+export function hostResultText({ state, touched, why }: HostFaultResult, isInstant: boolean): string {
+  const what = touched.length === 0 ? '' : `: ${touched.join(', ')}`;
+  switch (state) {
+    case 'cued':
+      return 'has not responded yet';
+    case 'applied':
+      return `${isInstant ? 'done' : 'applied'}${what}`;
+    case 'healed':
+      return `${isInstant ? 'done' : 'healed'}${what}${why === '' ? '' : ` (${why})`}`;
+    case 'refused':
+      return `refused: ${why}`;
+    case 'stuck':
+      return `NOT HEALED: ${why}`;
+    case 'unconfirmed':
+      return 'lost before it confirmed the heal; to be sure, run on that host: quilt-swarm heal --here';
+  }
+}
+
+export function hostResultLines(subject: string, result: HostFaultResult, isInstant = false): string[] {
+  const commands = result.commands.length === 0 ? [] : ['  on that host, as root:', ...result.commands.map((command) => `    ${command}`)];
+  return [`${subject}: ${hostResultText(result, isInstant)}`, ...commands];
+}

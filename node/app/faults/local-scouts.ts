@@ -1,0 +1,86 @@
+// Prepares the scouts of `run --scout`. A local swarm has no other scouts, so every missing host is detected before
+// anything starts. The scouts join before the run is submitted, regardless of the scenario, so that its first second is
+// measured too.
+
+import { parse } from 'node:path';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
+import { whereText } from '../../plan/fault-format.ts';
+import { plural } from '../../stats/units.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
+import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
+import { type KnownHost, planFaults } from '../plan/fault-plan.ts';
+import type { PreparedRun } from '../run/prepare-run.ts';
+import { readScoutHost } from './scout-host.ts';
+
+const POLL_MS = 50;
+const JOIN_MS_MAX = 30_000;
+const MORE_SCOUTS =
+  'each --scout scout.yaml starts one on this machine; for other hosts, run quilt-swarm seed here and quilt-swarm scout there';
+
+/** Several scouts on one machine are named after their files, unless a file sets the host label. */
+function readLocalHosts(paths: readonly string[]): Result<KnownHost[]> {
+  const hosts: KnownHost[] = [];
+  const problems: Problem[] = [];
+  for (const path of paths) {
+    const file = readScoutHost(path, {}, paths.length > 1 ? parse(path).name : undefined);
+    if (!file.ok) problems.push(...file.problems.map((problem) => ({ file: path, ...problem })));
+    else if (hosts.every((other) => other.file.labels.host !== file.value.labels.host)) hosts.push({ path, file: file.value });
+    else {
+      const message = `another scout is already named ${file.value.labels.host}`;
+      problems.push({ code: 'QUILT_SCOUT_LABEL', file: path, message, hint: 'give each a unique label: labels: { host: NAME }' });
+    }
+  }
+  return problems.length === 0 ? ok(hosts) : fail(...problems);
+}
+
+/** Returns a problem for each fault in the scenario `file` that lacks scouts or load nodes. */
+function missingHostProblems(timetable: FaultSchedule, hosts: readonly KnownHost[], nodes: number, file: string): Problem[] {
+  const missing = (key: string, message: string, hint = MORE_SCOUTS): Problem[] => [
+    { code: 'QUILT_FAULT_NOBODY', file, key, message, hint },
+  ];
+  const lacking = timetable.faults.flatMap((fault) => {
+    const { name, actor, where, pick } = fault;
+    if (actor === 'coordinator' && nodes < 2)
+      return missing(`faults.${name}`, 'electing a new coordinator needs two more voting nodes', 'add -n 2');
+    if (fault.type === 'lose-node' && nodes < 2) return missing(`faults.${name}`, 'would stop the only load node of this run', 'add -n 2');
+    const count = hosts.filter((host) => matchesWhere(host.file.labels, where)).length;
+    if (actor !== 'scout' || count >= ('count' in pick ? pick.count : 1)) return [];
+    return missing(`faults.${name}`, `needs ${whereText(fault)}, but this run has ${count === 0 ? 'none' : count}`);
+  });
+  if (timetable.scoutsExpected > hosts.length)
+    lacking.push(...missing('scouts', `the load waits for ${plural(timetable.scoutsExpected, 'scout')}, but this run has ${hosts.length}`));
+  return lacking;
+}
+
+/** Returns the hosts of the scout files, if the fault schedule can run on them. */
+export async function resolveLocalScouts(
+  { scenario: { timetable }, text }: PreparedRun,
+  { scout, nodes }: { readonly scout: readonly string[]; readonly nodes: number },
+  file: string,
+): Promise<Result<KnownHost[]>> {
+  const hosts = readLocalHosts(scout);
+  if (!hosts.ok || timetable === undefined) return hosts;
+  const { problems: placed } = await planFaults(timetable, hosts.value, { text, file });
+  const problems = [
+    ...placed,
+    ...missingHostProblems(timetable, hosts.value, nodes, file).filter(({ key }) => placed.every((each) => each.key !== key)),
+  ];
+  return problems.length === 0 ? hosts : fail(...problems);
+}
+
+export const scoutArgs = ({ path, file }: KnownHost): string[] => ['scout', '--allow', path, '--label', `host=${file.labels.host}`];
+
+/**
+ * Waits for the scouts to join. Resolves to a scout that exited instead, if any. After a timeout, the swarm keeps
+ * waiting for a slow scout that it needs.
+ */
+export async function untilJoined({ nodes }: ChildNodes, seed: NodeProcess, clock: RuntimeClock): Promise<ChildNode | undefined> {
+  const untilMs = clock.nowMs() + JOIN_MS_MAX;
+  const ended = (): ChildNode | undefined => nodes.find((scout) => !scout.isRunning());
+  const joined = (): number => seed.status().nodes.filter(({ node }) => node !== seed.self).length;
+  while (joined() < nodes.length && ended() === undefined && clock.nowMs() < untilMs) await wait(clock, POLL_MS);
+  return ended();
+}

@@ -1,0 +1,76 @@
+// Loads and describes a scout's host: its file, labels and addresses, and the faults that it allows. `scout`, `run
+// --scout` and `doctor --scout` all use it, so they validate alike.
+
+import { hostname, networkInterfaces } from 'node:os';
+import { formatDuration } from '../../base/duration.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { Labels } from '../../plan/fault-types.ts';
+import { labelsText } from '../../plan/fault-format.ts';
+import { nameSchema } from '../../plan/option-schemas.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { filesOf } from '../../api/registry-scan.ts';
+import { MONITOR_ONLY, readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
+
+/** Every series carries all labels in every second. */
+const LABELS_MAX = 16;
+const LABEL_LENGTH_MAX = 64;
+const ADDRESSES_MAX = 32;
+const RESERVED_TAGS: ReadonlySet<string> = new Set(['group', 'overflow', ...HOST_METRICS.flatMap(({ tags = [] }) => tags)]);
+
+function labelProblems(labels: Labels): Problem[] {
+  const problem = (message: string, hint: string): Problem[] => [{ code: 'QUILT_SCOUT_LABEL', message, hint }];
+  if (Object.keys(labels).length > LABELS_MAX)
+    return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep only those that select hosts');
+  return Object.entries(labels).flatMap(([name, value]) => {
+    if (RESERVED_TAGS.has(name)) return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
+    if (nameSchema.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
+    return problem(
+      `${name}=${value} is not a valid label`,
+      `use a name of letters, digits, dots and dashes, and a value of 1 to ${LABEL_LENGTH_MAX} characters`,
+    );
+  });
+}
+
+/** Returns the scout file with all its labels. `given` overrides the file's labels, and `host` is the default host label. */
+export function readScoutHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
+  // Uses the file names, so that a scout loads no fault type until it needs one.
+  const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
+  const file = path === undefined ? ok(MONITOR_ONLY) : readScoutFile(path, types);
+  if (!file.ok) return file;
+  const labels = { host: host.slice(0, LABEL_LENGTH_MAX), ...file.value.labels, ...given };
+  const problems = labelProblems(labels);
+  return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
+}
+
+/** Returns the addresses at which other hosts may reach this one. */
+export const ownAddresses = (): string[] =>
+  Object.values(networkInterfaces())
+    .flatMap((addresses = []) => addresses.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address))
+    .slice(0, ADDRESSES_MAX);
+
+function row<T>(title: string, items: 'all' | readonly T[], textOf: (item: T) => string = String): string[] {
+  if (items.length === 0) return [];
+  return [`  ${title.padEnd(11)}${items === 'all' ? items : items.map(textOf).join(', ')}`];
+}
+
+function allowedLines({ allow, processes }: ScoutFile): string[] {
+  if (allow.faults.length === 0) return ['monitoring only: no faults are allowed'];
+  return [
+    `the swarm's operator may inject faults here, ${allow.atOnce} at a time and for at most ${formatDuration(allow.longest)}`,
+    ...row('faults', allow.faults),
+    ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
+    ...row('ports', allow.ports, ({ from, to }) => (from === to ? `${from}` : `${from}-${to}`)),
+    ...row('peers', allow.peers, (peer) => (typeof peer === 'string' ? peer : `{${labelsText(peer)}}`)),
+    ...row('paths', allow.paths),
+    ...row('commands', Object.keys(allow.commands)),
+  ];
+}
+
+export const scoutHostLines = (file: ScoutFile): string[] => [
+  `scout ${labelsText(file.labels)}`,
+  'monitors this host',
+  ...row('processes', Object.keys(file.processes)),
+  ...row('exporters', Object.keys(file.watch.exporters)),
+  ...row('logs', Object.keys(file.watch.logs)),
+  ...allowedLines(file),
+];

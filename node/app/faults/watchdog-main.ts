@@ -1,0 +1,34 @@
+// The entry point of the two helper processes of a fault: `TAG JOURNAL LIVE_UNTIL_MS` runs a watchdog
+// (faults/scout/watchdog.ts), and `hog OPTIONS` a resource hog (faults/scout/hog.ts). It is a separate small bundle, because it must
+// start within two seconds on a host under load.
+
+import { createInterface } from 'node:readline';
+import { runHog } from '../../faults/scout/hog.ts';
+import { FaultJournal } from '../../faults/scout/journal.ts';
+import { messageOf } from '../../faults/scout/host-runtime.ts';
+import { Watchdog, type WatchdogMessage } from '../../faults/scout/watchdog.ts';
+import { thisMachine } from './host-environment.ts';
+
+const machine = thisMachine();
+
+async function runWatchdog([tag = '', folder = '', liveUntilMs]: readonly string[]): Promise<void> {
+  const send = (message: WatchdogMessage): void => void process.stdout.write(`${JSON.stringify(message)}\n`);
+  const watchdog = new Watchdog({ tag, liveUntilMs: Number(liveUntilMs), journal: new FaultJournal(folder), machine, send });
+  const orphan = (): void => watchdog.end('the scout is gone');
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])
+    process.on(signal, () => watchdog.end(`its watchdog received ${signal}`));
+  process.on('uncaughtException', (error) => watchdog.end(`its watchdog failed: ${messageOf(error)}`));
+  process.stdout.on('error', orphan);
+  createInterface({ input: process.stdin })
+    .on('line', (line) => watchdog.handleCommand(JSON.parse(line)))
+    .on('error', orphan)
+    .on('close', orphan);
+  await watchdog.run().finally(() => watchdog.end(null));
+}
+
+try {
+  const args = process.argv.slice(2);
+  await (args[0] === 'hog' ? runHog(JSON.parse(args[1] ?? ''), machine.clock) : runWatchdog(args));
+} finally {
+  process.stdin.destroy();
+}

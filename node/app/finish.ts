@@ -1,0 +1,120 @@
+// Shared command plumbing: argument parsing, printing problems (each with file, line, key and hint), and the exit code.
+// A command never exits the process itself. It sets the code, and main exits with it when the command's promise
+// resolves.
+
+import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
+import { renderProblems } from '../base/yaml/problems.ts';
+import { isColorDisabled } from '../adapters/environment.ts';
+import { errLines, isTty } from '../adapters/terminal.ts';
+import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
+import { EXIT, type ExitName, type Problem } from '../base/errors.ts';
+import { type ListenAddress, parseListenAddress } from '../base/host-port.ts';
+import { addOlderFlags } from './options/flag-aliases.ts';
+
+/** Sets the code with which the process exits once its command is done. */
+export function finish(exit: ExitName): void {
+  process.exitCode = EXIT[exit];
+}
+
+/** Prints all problems and sets the exit code. */
+export function finishWithProblems(problems: readonly Problem[], exit: ExitName = 'badConfiguration'): void {
+  errLines(redactKeys(renderProblems(problems, isTty() && !isColorDisabled())));
+  finish(exit);
+}
+
+/** Omits the default from the help text if it is an empty list or map. */
+function optionDescription(option: Option): string {
+  const { defaultValue: value } = option;
+  const isEmpty = typeof value === 'object' && value !== null && Object.keys(value).length === 0;
+  return isEmpty ? option.description : new Help().optionDescription(option);
+}
+
+/** Sanitizes Commander's errors, which echo the input. The input may be a ticket, or pasted text with line breaks. */
+export const usageErrorWriter = (argv: readonly string[]) => (text: string) => {
+  const typed = argv.flatMap((word) => [word, word.slice(word.indexOf('=') + 1)]).filter((word) => sanitizeLine(word) !== word);
+  const lines = typed.reduce((sanitized, word) => sanitized.replaceAll(word, sanitizeLine(word)), text.trimEnd()).split('\n');
+  errLines(redactKeys(lines.map(sanitizeLine).join('\n')));
+};
+
+/** Flag names of other load testing tools, and their equivalents here. */
+const FOREIGN_FLAGS: Readonly<Record<string, string>> = {
+  '--vus': '--users',
+  '--virtual-users': '--users',
+  '--concurrency': '--users',
+  '--connections': '--users',
+  '--endpoints': '--users',
+  '-u': '--users',
+  '-c': '--users',
+  '--duration': '--for',
+  '--run-time': '--for',
+  '--time': '--for',
+  '-d': '--for',
+  '-t': '--for',
+  '--rps': '--rate',
+  '--arrival-rate': '--rate',
+  '-r': '--rate',
+};
+
+/** Returns the known flag that an unknown one probably means. Commander itself suggests flags with similar spelling. */
+export function suggestFlag(errorText: string, known: readonly (string | undefined)[]): string | null {
+  const [, flag = ''] = /^error: unknown option '(-[\w-]+)/.exec(errorText) ?? [];
+  const suggested = FOREIGN_FLAGS[flag] ?? `-${flag}`;
+  return flag !== '' && known.includes(suggested) ? suggested : null;
+}
+
+/** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
+export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
+  addOlderFlags(command);
+  command.exitOverride().showHelpAfterError(`(see quilt-swarm ${command.name()} --help)`);
+  const write = usageErrorWriter(argv);
+  command.configureOutput({
+    writeErr(text) {
+      write(text);
+      const suggested = suggestFlag(
+        text,
+        command.options.map(({ long }) => long),
+      );
+      if (suggested !== null) write(`(Did you mean ${suggested}?)`);
+    },
+  });
+  command.configureHelp({ optionDescription, commandUsage: (each) => `quilt-swarm ${new Help().commandUsage(each)}` });
+  try {
+    await command.parseAsync([...argv], { from: 'user' });
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    return error.exitCode === 0 ? EXIT.pass : EXIT.badConfiguration;
+  }
+  return typeof process.exitCode === 'number' ? process.exitCode : EXIT.pass;
+}
+
+/** Lists the options under their own heading in --help. */
+export const underHeading = (heading: string, options: readonly Option[]): Option[] => options.map((option) => option.helpGroup(heading));
+
+/** Returns a Commander argument parser for an integer in a range. */
+export function wholeNumber(min: number, max: number): (text: string) => number {
+  return (text) => {
+    const value = Number(text);
+    if (!Number.isInteger(value) || value < min || value > max)
+      throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`);
+    return value;
+  };
+}
+
+/** A whole percentage, with or without the % sign. */
+export function wholePercent(min: number, max: number): (text: string) => number {
+  return (text) => wholeNumber(min, max)(text.replace(/(?<=\d)\s*%$/, ''));
+}
+
+/** Parses HOST:PORT, or a port on loopback. */
+export function listenArgument(text: string): ListenAddress {
+  const address = parseListenAddress(text);
+  if (address !== null) return address;
+  throw new InvalidArgumentError('Expected PORT (on localhost) or HOST:PORT. Use 0.0.0.0:PORT for all interfaces.');
+}
+
+/** Collects repeated NAME=VALUE options into one record. */
+export function nameValue(text: string, previous: Readonly<Record<string, string>> = {}): Record<string, string> {
+  const at = text.indexOf('=');
+  if (at < 1) throw new InvalidArgumentError('Expected NAME=VALUE.');
+  return { ...previous, [text.slice(0, at)]: text.slice(at + 1) };
+}

@@ -1,0 +1,114 @@
+// Stores named baselines: as NAME.json in a folder (by default `baselines` next to the scenario), or as
+// baseline.NAME.json at the root of an artifact store, where it cannot be mistaken for a run.
+
+import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { InvalidArgumentError, Option } from 'commander';
+import type { ArtifactStore } from '../../results/artifacts/store.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import { makeFolder } from '../../runtime/make-folder.ts';
+import { openChosenStore } from '../options/artifact-store.ts';
+import type { OpenFlags } from '../report/open-run.ts';
+import { isStoreAddress } from '../report/stored-report.ts';
+
+export interface BaselineStoreFlags extends OpenFlags {
+  readonly baselines?: string;
+}
+
+export interface BaselineStore {
+  readonly location: string;
+  readonly names: readonly string[];
+  read(name: string): Promise<Result<Uint8Array>>;
+  write(name: string, text: string): Promise<Result<unknown>>;
+  remove(name: string): Promise<Result<unknown>>;
+}
+
+const KEY_PREFIX = 'baseline.';
+const STORE_MS_MAX = 60_000;
+
+export const baselinesOption = (): Option =>
+  new Option('--baselines <location>', 'folder or artifact store that holds baselines (default: baselines/ next to the scenario)').env(
+    'QUILT_BASELINES',
+  );
+
+export function baselineName(text: string): string {
+  if (/^\w[\w.-]{0,79}$/.test(text)) return text;
+  throw new InvalidArgumentError('Expected a name made of letters, digits and . _ - such as main or v1.2.');
+}
+
+const namesOf = (files: readonly string[]): string[] => files.flatMap((file) => /^(\w[\w.-]*)\.json$/.exec(file)?.[1] ?? []).sort();
+
+function folderBaselineStore(location: string): BaselineStore {
+  const pathOf = (name: string): string => join(location, `${name}.json`);
+  return {
+    location,
+    names: existsSync(location) ? namesOf(readdirSync(location)) : [],
+    read: async (name) => ok(readFileSync(pathOf(name))),
+    async write(name, text) {
+      makeFolder(location);
+      writeFileSync(`${pathOf(name)}.part`, text);
+      return ok(renameSync(`${pathOf(name)}.part`, pathOf(name)));
+    },
+    remove: async (name) => ok(rmSync(pathOf(name))),
+  };
+}
+
+async function withArtifactBaselineStore<T>(
+  store: ArtifactStore,
+  use: (baselines: BaselineStore) => Promise<Result<T>>,
+): Promise<Result<T>> {
+  const signal = (): AbortSignal => AbortSignal.timeout(STORE_MS_MAX);
+  const keyOf = (name: string): string => `${KEY_PREFIX}${name}.json`;
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-baseline-'));
+  const path = join(folder, 'baseline.json');
+  try {
+    const listed = await store.list(KEY_PREFIX, '', signal());
+    if (!listed.ok) return listed;
+    return await use({
+      location: store.address,
+      names: namesOf(listed.value.items.map(({ key }) => key.slice(KEY_PREFIX.length))),
+      async read(name) {
+        const got = await store.getFile(keyOf(name), path, signal());
+        return got.ok ? ok(readFileSync(path)) : got;
+      },
+      write(name, text) {
+        writeFileSync(path, text);
+        return store.putFile(keyOf(name), path, { signal: signal() });
+      },
+      remove: (name) => store.delete(keyOf(name), signal()),
+    });
+  } finally {
+    store.close();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** `scenario` is the path of the scenario file. If it is unknown or missing, the working folder is used in place of its folder. */
+export async function withBaselineStore<T>(
+  flags: BaselineStoreFlags,
+  scenario: string | undefined,
+  use: (baselines: BaselineStore) => Promise<Result<T>>,
+): Promise<Result<T>> {
+  const location = flags.baselines ?? join(scenario !== undefined && existsSync(scenario) ? dirname(scenario) : '.', 'baselines');
+  const opened = await openChosenStore({ ...flags, artifacts: isStoreAddress(location) ? location : undefined, artifactsEvery: 0 });
+  if (!opened.ok) return opened;
+  try {
+    return await (opened.value === undefined ? use(folderBaselineStore(location)) : withArtifactBaselineStore(opened.value.store, use));
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    return fail({
+      code: 'QUILT_BASELINE',
+      message: `baselines in ${location}: ${error.message}`,
+      hint: 'use another location with --baselines',
+    });
+  }
+}
+
+export const noSuchBaseline = ({ location, names }: BaselineStore, name: string): Result<never> =>
+  fail({
+    code: 'QUILT_BASELINE',
+    message: `there is no baseline ${name} in ${location}`,
+    hint: names.length > 0 ? suggestion(name, names) : `create it from the latest run with quilt-swarm baseline save ${name}`,
+  });

@@ -1,0 +1,49 @@
+// The regression gate flags of `compare`, `run`, `seed` and `launch`. They are implemented in gate.ts, which is loaded
+// only if they are used.
+
+import { InvalidArgumentError, Option } from 'commander';
+import type { ExitName } from '../../base/errors.ts';
+import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
+import { underHeading } from '../finish.ts';
+
+export interface GateFlags extends BaselineStoreFlags {
+  readonly baseline?: string;
+  readonly maxWorse?: number;
+  readonly budget?: readonly string[];
+}
+
+export interface RunGateFlags extends GateFlags {
+  readonly json?: boolean;
+  readonly color: boolean;
+  readonly variable: Readonly<Record<string, string>>;
+}
+
+/** Prints the comparison for the run in `folder`, and returns the resulting exit status. */
+export type RunGate = (exit: ExitName, folder: string) => Promise<ExitName>;
+
+/** Parses a percentage into a fraction. */
+function percentArgument(text: string): number {
+  const [, number = '', sign = ''] = /^\s*\+?(\d+(?:\.\d+)?)\s*(%?)\s*$/.exec(text) ?? [];
+  // A bare 0.1 is ambiguous: it could mean 10% or 0.1%.
+  if (number === '' || (sign === '' && Number(number) > 0 && Number(number) < 1))
+    throw new InvalidArgumentError('Expected a percentage such as 10%.');
+  return Number(number) / 100;
+}
+
+export const collect = (text: string, all: readonly string[] = []): readonly string[] => [...all, text];
+
+export const hasBudget = ({ maxWorse, budget }: GateFlags): boolean => maxWorse !== undefined || budget !== undefined;
+
+export const gateOptions = (): readonly Option[] =>
+  underHeading('Regression options:', [
+    new Option('--baseline <name>', 'compare the run with this baseline (see quilt-swarm baseline save)').argParser(baselineName),
+    baselinesOption(),
+    new Option(
+      '--max-worse <percent>',
+      'exit 99 if the p95 latency or failure rate of a request regresses by more than this, e.g. 10%',
+    ).argParser(percentArgument),
+    new Option(
+      '--budget <budget>',
+      "regression limit for any metric, e.g. 'http_req_duration: p(95)<+10%', or a file with one limit per line; repeatable",
+    ).argParser(collect),
+  ]);

@@ -1,0 +1,104 @@
+// The regression gate: compares runs with a reference run and evaluates the budgets from the flags. It is used by
+// `compare`, and after a run with --baseline.
+
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
+import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
+import { type Budget, parseBudget, parseBudgets } from '../../results/compare/budget.ts';
+import { evaluateBudgets } from '../../results/compare/evaluate.ts';
+import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../results/compare/runs.ts';
+import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import type { EvaluatedRun } from '../../results/render/html/compare-page.ts';
+import { createRunRedactor, redactStrings } from '../../results/summary/secrets.ts';
+import { planWarning, requestPairs } from '../../results/render/view/run-pairs.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { withBaselineStore } from './baseline-store.ts';
+import { readBaseline, readRun } from './compared-run.ts';
+import { finishWithProblems } from '../finish.ts';
+import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
+import { wantsColor } from '../run/live-dashboard.ts';
+
+/** A value with a comparison operator is a budget. Otherwise it may name a file of budgets. */
+function readBudgets(given: string): Result<readonly Budget[]> {
+  if (/[<>]/.test(given) || !existsSync(given) || !statSync(given).isFile()) {
+    const budget = parseBudget(given);
+    return budget.ok ? ok([budget.value]) : budget;
+  }
+  return parseBudgets(readFileSync(given, 'utf8'), given);
+}
+
+export const allOf = <T>(results: readonly Result<T>[]): Result<readonly T[]> => {
+  const problems: readonly Problem[] = results.flatMap((each) => (each.ok ? [] : each.problems));
+  return problems.length > 0 ? fail(...problems) : ok(results.flatMap((each) => (each.ok ? [each.value] : [])));
+};
+
+export interface RegressionLimits {
+  readonly budgets: readonly Budget[];
+  readonly worseMax: number | null;
+}
+
+export function readRegressionLimits({ budget = [], maxWorse }: GateFlags): Result<RegressionLimits> {
+  const budgets = allOf(budget.map(readBudgets));
+  return budgets.ok ? ok({ budgets: budgets.value.flat(), worseMax: maxWorse ?? null }) : budgets;
+}
+
+/** `base` is already redacted. The other runs are redacted here, as are budgets that name their requests. */
+export async function evaluateRuns(
+  base: ComparedRun,
+  others: readonly ComparedRun[],
+  limits: RegressionLimits,
+  secrets: readonly string[] = [],
+): Promise<Result<readonly EvaluatedRun[]>> {
+  const isGate = limits.budgets.length > 0 || limits.worseMax !== null;
+  const types = isGate ? [...(await loadEndpointTypes()).values()] : [];
+  const evaluated: EvaluatedRun[] = [];
+  for (const recorded of others) {
+    const other = runWithoutSecrets(recorded, secrets);
+    const allowed = redactStrings(limits, createRunRedactor(recorded.summary, secrets));
+    const [first, second] = [base.summary, other.summary];
+    const pairs = requestPairs(first, second);
+    const ofWindows = { intervals: gateIntervals(base, other), aggregates: [base.aggregate, other.aggregate] };
+    const budget = isGate ? evaluateBudgets({ ...allowed, first, second, pairs, types, ...ofWindows }) : ok(null);
+    if (!budget.ok)
+      return fail(...scenarioNotes(base, other).map((message): Problem => ({ code: 'QUILT_BASELINE', message })), ...budget.problems);
+    evaluated.push({
+      ...other,
+      budget: budget.value,
+      comparison: compareRuns(base, other, others.length),
+      warning: planWarning(first, second),
+    });
+  }
+  return ok(evaluated);
+}
+
+/** Validates the baseline and budgets before the run, so that a mistake does not waste one. A run that fails anyway keeps its exit code. */
+export async function openRunGate(scenario: string, flags: RunGateFlags): Promise<Result<RunGate>> {
+  const { baseline } = flags;
+  if (baseline === undefined)
+    return fail({ code: 'QUILT_BUDGET', message: 'a budget needs a run to compare with', hint: 'add --baseline NAME' });
+  const limits = readRegressionLimits(flags);
+  if (!limits.ok) return limits;
+  const first = await withBaselineStore(flags, scenario, (baselines) => readBaseline(baselines, baseline));
+  if (!first.ok) return first;
+  const tried = await evaluateRuns(runWithoutSecrets(first.value, []), [first.value], limits.value);
+  if (!tried.ok) return tried;
+  return ok(async (exit, folder) => {
+    const second = await readRun(folder, flags);
+    const secrets = secretValuesOf(flags.variable);
+    const base = runWithoutSecrets(first.value, secrets);
+    const evaluated = second.ok ? await evaluateRuns(base, [{ ...second.value, label: 'this run' }], limits.value, secrets) : second;
+    if (!evaluated.ok) {
+      finishWithProblems(evaluated.problems);
+      return exit === 'pass' ? 'badConfiguration' : exit;
+    }
+    const { comparison, budget, warning } = evaluated.value[0]!;
+    const notes = warning === null ? comparison.notes : [warning, ...comparison.notes];
+    const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
+    const text = renderVerdicts(first.value.label, { ...comparison, notes }, budget, format).join('\n');
+    if (flags.json) errLines(text);
+    else write(`${text}\n`);
+    return exit === 'pass' ? (budget?.exit ?? exit) : exit;
+  });
+}

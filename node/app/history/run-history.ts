@@ -1,0 +1,151 @@
+// Reads the summaries of all runs below a folder or in an artifact store. Only summaries are read, so hundreds of runs
+// load quickly. A run with a missing or damaged summary is reported and skipped, and its submission time shows whether
+// it is the newest.
+
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { z } from 'zod';
+import { type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/artifacts/fetch-run.ts';
+import type { ArtifactStore } from '../../results/artifacts/store.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { withoutSecrets } from '../../results/summary/secrets.ts';
+import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
+import { type FoundRun, readingsOf, type UnreadRun } from '../../results/trend/trend.ts';
+import { planWarning } from '../../results/render/view/run-pairs.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { openChosenStore } from '../options/artifact-store.ts';
+import type { OpenFlags } from '../report/open-run.ts';
+import { secretsOf } from '../report/reproduction.ts';
+import { isStoreAddress } from '../report/stored-report.ts';
+
+type PastRun = FoundRun | UnreadRun;
+type Submission = Pick<UnreadRun, 'scenario' | 'orderedWallMs'>;
+
+/** Allows for CI systems that extract each build's runs into a separate folder. */
+const DEPTH_MAX = 4;
+const NO_SUMMARY = 'it has no summary: it is still running or was killed';
+
+/**
+ * Returns null unless the file is a valid summary of this version. It reads every field that a trend uses, so that an
+ * error can name the file.
+ */
+function summaryIn(path: string): Summary | null {
+  try {
+    const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
+    const { run, verdict, summaryVersion } = summary;
+    readingsOf(summary);
+    planWarning(summary, summary);
+    const texts = [run.runId, run.scenario, ...Object.values(run.tags), ...verdict.reasons.map(({ message }) => message)];
+    const hasTime = !Number.isNaN(new Date(run.startedWallMs ?? 0).getTime());
+    return summaryVersion === SUMMARY_VERSION && hasTime && texts.every((text) => typeof text === 'string') ? summary : null;
+  } catch {
+    return null;
+  }
+}
+
+function readRun(where: string, path: string): PastRun {
+  const summary = summaryIn(path);
+  return summary === null
+    ? { where, why: `no readable summary of version ${SUMMARY_VERSION}` }
+    : { where, summary: withoutSecrets(summary, secretsOf(path)) };
+}
+
+const manifestSchema = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
+
+/** Returns null if there is no manifest. */
+function submissionIn(path: string): Submission | null {
+  try {
+    const { scenarioName, submittedWallMs } = manifestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return { scenario: scenarioName, orderedWallMs: submittedWallMs };
+  } catch {
+    return null;
+  }
+}
+
+/** Without a manifest, the time comes from the folder name (`runFolderName`). */
+function submissionByName(folder: string): Submission {
+  const [, hour, minute, second] = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-/.exec(basename(folder)) ?? [];
+  return hour === undefined ? {} : { orderedWallMs: Date.parse(`${hour}:${minute}:${second}Z`) || 0 };
+}
+
+/** Links, such as `latest`, are not followed. */
+function runsBelow(folder: string, depth: number): PastRun[] {
+  const has = (name: string): boolean => existsSync(join(folder, name));
+  // No time is set, so that it never counts as the newest run.
+  if (has('size.json')) return [{ where: folder, why: 'a capacity search' }];
+  const submission = submissionIn(join(folder, RUN_FILES.manifest));
+  if (submission !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
+    const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };
+    return [{ ...run, ...(submission ?? submissionByName(folder)) }];
+  }
+  try {
+    return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+      const path = join(folder, entry.name);
+      if (entry.isFile()) return depth === 0 && entry.name.endsWith('.json') ? readRun(path, path) : [];
+      return entry.isDirectory() && depth < DEPTH_MAX && !/^(\.|node_modules$)/.test(entry.name) ? runsBelow(path, depth + 1) : [];
+    });
+  } catch (error) {
+    return [{ where: folder, why: (error as Error).message }];
+  }
+}
+
+/** Applies `read` to each node's copy of a file. Returns an Error if a copy cannot be decompressed. */
+async function storedCopies<T>(
+  order: Pick<FetchRunRequest, 'store' | 'runId' | 'signal'>,
+  name: string,
+  read: (path: string) => T,
+): Promise<Result<readonly T[]> | Error> {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
+  try {
+    const fetched = await fetchRun({ ...order, folder, isWanted: (source) => source === name || source === `report/${name}` });
+    return fetched.ok ? ok(fetched.value.files.filter(({ isComplete }) => isComplete).map(({ path }) => read(path))) : fetched;
+  } catch (error) {
+    return error as Error;
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+async function storedRun(store: ArtifactStore, runId: string, signal: AbortSignal): Promise<Result<PastRun>> {
+  const where = `${store.address}#${runId}`;
+  const read = await storedCopies({ store, runId, signal }, RUN_FILES.summary, (path) => readRun(where, path));
+  const copies: Result<readonly PastRun[]> =
+    read instanceof Error ? ok([{ where, why: `its summary cannot be decompressed: ${read.message}` }]) : read;
+  if (!copies.ok) return copies;
+  // Prefer the swarm's summary, because a partitioned node writes its own.
+  const swarmSummary = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
+  const run = swarmSummary ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
+  if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
+  const submissions = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, submissionIn);
+  if (submissions instanceof Error) return ok(run);
+  return submissions.ok ? ok({ ...run, ...submissions.value.find((order) => order !== null) }) : submissions;
+}
+
+async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {
+  const { signal } = new AbortController();
+  const ids = await listStoredRuns(store, signal);
+  if (!ids.ok) return ids;
+  const runs: PastRun[] = [];
+  for (const runId of ids.value) {
+    const run = await storedRun(store, runId, signal);
+    if (!run.ok) return run;
+    runs.push(run.value);
+  }
+  return ok(runs);
+}
+
+export async function readHistory(where: string, flags: OpenFlags): Promise<Result<readonly PastRun[]>> {
+  const folder = where.replace(/^dir:/, '');
+  if (!where.startsWith('s3:') && !(existsSync(folder) && statSync(folder).isDirectory()))
+    return fail({
+      code: 'QUILT_NO_RUN',
+      message: `the folder ${folder} does not exist`,
+      hint: 'specify the folder that holds the run folders',
+    });
+  if (!isStoreAddress(where)) return ok(runsBelow(where, 0));
+  const opened = await openChosenStore({ ...flags, artifacts: where, artifactsEvery: 0 });
+  if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
+  const { store } = opened.value;
+  return runsIn(store).finally(() => store.close());
+}

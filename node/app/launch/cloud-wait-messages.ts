@@ -1,0 +1,48 @@
+// Wraps cloud providers to print what is being waited for, because retries and slow instances can otherwise take
+// minutes without output. It does not change their behavior. Background calls that no user waits for
+// (terminationReasons) print nothing.
+
+import type { Cloud } from '../../../bootstrap/cloud.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+
+export interface CloudWaitMessagesInit {
+  readonly clock: Pick<RuntimeClock, 'after' | 'nowMs'>;
+  readonly print: (text: string) => void;
+}
+
+/** Most responses arrive within this time. */
+const FIRST_MS = 5_000;
+const REPEAT_MS = 60_000;
+
+/** Create one per command, so that concurrent calls with the same description share a line. */
+export function createCloudWaitMessages({ clock, print }: CloudWaitMessagesInit): (name: string, cloud: Cloud) => Cloud {
+  const printedMs = new Map<string, number>();
+  const during = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
+    const sinceMs = clock.nowMs();
+    const report = (): void => {
+      const nowMs = clock.nowMs();
+      if (nowMs - (printedMs.get(what) ?? Number.NEGATIVE_INFINITY) >= REPEAT_MS) {
+        printedMs.set(what, nowMs);
+        print(`waiting for ${what}: ${Math.round((nowMs - sinceMs) / 1000)} s so far`);
+      }
+      cancel = clock.after(REPEAT_MS, report);
+    };
+    let cancel = clock.after(FIRST_MS, report);
+    try {
+      return await work();
+    } finally {
+      cancel();
+    }
+  };
+  return (name, cloud) => ({
+    ...cloud,
+    validate: (request, earlier) => during(`${name} ${request.region} to validate the request`, () => cloud.validate(request, earlier)),
+    launch: (request, signal) => during(`${name} ${request.region} to launch instances`, () => cloud.launch(request, signal)),
+    list: (filter) => during(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
+    terminate: (filter, ids, untilWallMs) =>
+      during(`${name} ${filter.region} to terminate instances and release their resources`, () =>
+        cloud.terminate(filter, ids, untilWallMs),
+      ),
+    check: (region) => during(`${name} ${region} to respond`, () => cloud.check(region)),
+  });
+}

@@ -1,0 +1,135 @@
+// Opens the cloud providers that a command names: loads their modules, finds their credentials and opens the launch
+// journals. It also supplies their dependencies (environment, clock, sleep, randomness) for both `launch` and `reap`.
+
+import { randomBytes } from 'node:crypto';
+import { join, resolve } from 'node:path';
+import type { Cloud, CloudComponents, CloudType } from '../../../bootstrap/cloud.ts';
+import type { FleetComponents, FleetJournal } from '../../../bootstrap/fleet-record.ts';
+import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
+import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
+import { currentLauncher } from '../../../bootstrap/launcher.ts';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { promptLine } from '../../adapters/keyboard.ts';
+import { useProxies } from '../../adapters/proxies.ts';
+import { err } from '../../adapters/terminal.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { createCloudWaitMessages } from './cloud-wait-messages.ts';
+import { stateFolder } from '../state-folder.ts';
+
+/** The launcher's environment, as stored in a launch record. */
+export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'>;
+
+export interface OpenClouds {
+  readonly fleet: FleetComponents;
+  typeOf(name: string): CloudType;
+  cloudOf(name: string): Cloud;
+}
+
+export function openJournals(): LaunchJournals {
+  const state = stateFolder();
+  const folders = [...(state === null ? [] : [join(state, 'launches')]), resolve(LAUNCHES_FOLDER)];
+  return combineJournals(folders, ({ message, hint }) => err(hint === undefined ? message : `${message} (${hint})`));
+}
+
+const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+const withWaitMessages = createCloudWaitMessages({ clock, print: err });
+
+export function sleep(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (signal?.aborted) return reject(signal.reason);
+    const onAbort = (): void => {
+      cancel();
+      reject(signal?.reason);
+    };
+    const cancel = clock.after(ms, () => {
+      signal?.removeEventListener('abort', onAbort);
+      resolve();
+    });
+    signal?.addEventListener('abort', onAbort, { once: true });
+  });
+}
+
+const components: CloudComponents = {
+  environment: environmentVariable,
+  wallNowMs,
+  sleep,
+  random: () => randomBytes(4).readUInt32LE() / 2 ** 32,
+  onProgress: err,
+  prompt: promptLine,
+};
+
+/** Sets up proxies. Must be called before any request to a provider. */
+export function enableProviderProxies(): void {
+  if (!useProxies(environmentVariable))
+    err('a proxy is set in the environment, but this Node cannot use it, so providers are called directly (Node 24.14 supports it)');
+}
+
+/** A record may come from an untrusted folder, so it overrides only the provider's own inventory variables. */
+function componentsFor(type: CloudType, { whereabouts = {} }: LaunchEnvironment): CloudComponents {
+  const own = Object.keys(type.inventoryVariables?.(environmentVariable) ?? {});
+  const environment = (name: string): string | undefined =>
+    (own.includes(name) ? whereabouts[name] : undefined) ?? environmentVariable(name);
+  return { ...components, environment };
+}
+
+const accountOf = ({ accountVariables = [] }: CloudType): Record<string, string> =>
+  Object.fromEntries(accountVariables.map((name) => [name, environmentVariable(name) ?? '']));
+
+/** Another account would list no instances of the run, which would look as if the run had ended. */
+function checkAccountVariables(type: CloudType, { account = {} }: LaunchEnvironment): readonly Problem[] {
+  const different = Object.entries(accountOf(type)).filter(([name, value]) => (account[name] ?? value) !== value);
+  if (different.length === 0) return [];
+  const then = different.map(([name]) => `${name}=${account[name]}`).join(' ');
+  const now = different.map(([name, value]) => `${name}=${value}`).join(' ');
+  return [
+    {
+      code: 'QUILT_REAP_ACCOUNT',
+      message: `${type.name}: the run was launched with ${then}, but the current setting is ${now}`,
+      hint: `restore the setting, or use the current one by naming the run and region (reap RUN --on ${type.name}:REGION)`,
+    },
+  ];
+}
+
+/** Reports the problems of all providers together. `where` comes from the launch record whose instances are being looked up. */
+export async function openClouds(names: readonly string[], where: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
+  enableProviderProxies();
+  const types = new Map<string, CloudType>();
+  const clouds = new Map<string, Cloud>();
+  const problems: Problem[] = [];
+  for (const name of new Set(names)) {
+    const type = await loadCloudType(name);
+    const wrong = type.ok ? checkAccountVariables(type.value, where) : [];
+    problems.push(...wrong);
+    if (wrong.length > 0) continue;
+    const cloud = type.ok ? await type.value.create(componentsFor(type.value, where)) : type;
+    if (!cloud.ok) problems.push(...cloud.problems);
+    if (!cloud.ok || !type.ok) continue;
+    types.set(name, type.value);
+    clouds.set(name, withWaitMessages(name, cloud.value));
+  }
+  if (problems.length > 0) return fail(...problems);
+  const one = <T>(map: ReadonlyMap<string, T>, name: string): T => {
+    const found = map.get(name);
+    if (found === undefined) throw new Error(`cloud ${name} was not opened`);
+    return found;
+  };
+  const journals = openJournals();
+  const journal: FleetJournal = {
+    write: (record) =>
+      journals.write({
+        ...record,
+        launcher: currentLauncher(),
+        whereabouts: Object.assign({}, ...[...types.values()].map((type) => type.inventoryVariables?.(environmentVariable))),
+        account: Object.assign({}, ...[...types.values()].map(accountOf)),
+      }),
+    remove: journals.remove,
+  };
+  return ok({
+    fleet: { clouds, journal, sleep, wallNowMs, onProgress: err },
+    typeOf: (name) => one(types, name),
+    cloudOf: (name) => one(clouds, name),
+  });
+}

@@ -1,0 +1,246 @@
+// The last stage of a launch, once its seed is running: launches the load instances, drives the run on them, and
+// terminates all instances when the run ends, when too few remain, or on a signal.
+
+import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
+import { majorityOf } from '../../../bootstrap/committee-placement.ts';
+import { type Fleet, type FleetOptions, launchFleet } from '../../../bootstrap/fleet.ts';
+import { type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf } from '../../../bootstrap/fleet-record.ts';
+import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
+import { err } from '../../adapters/terminal.ts';
+import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { Seed } from '../run/compose-seed.ts';
+import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
+import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
+import { finish, finishWithProblems } from '../finish.ts';
+import type { LaunchInterrupts } from './interrupts.ts';
+import { capacityShortfall } from './capacity.ts';
+import { STRAGGLER_MS } from './committee.ts';
+import { instanceCountOf, loadOf } from './layout.ts';
+import { isConfirmedForming, observeRun } from './observer.ts';
+import { portsLine } from './ports.ts';
+import { createTakeover } from './takeover.ts';
+import type { LaunchContext } from './types.ts';
+import { createLaunchTeardown, exitAfterTeardown, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
+import { watchInstanceJoins } from './missing-instances.ts';
+
+/** Time for remote nodes to deliver their last windows after "stop now". Later data is lost. */
+const STOP_MS_MAX = 20_000;
+/** Containers and canceled jobs are killed ten seconds after SIGTERM, and the provider calls need part of that time. */
+const SIGTERM_DRAIN_MS = 4_000;
+const MIN_NODES_HINT = '--min-nodes lets a run start without all of its instances, for example --min-nodes 95%';
+
+interface LaunchInstancesOptions extends FleetOptions {
+  readonly parts: readonly FleetPart[];
+  readonly instancesMin: number;
+  readonly launching: LaunchInterrupts;
+}
+
+/** Creates instances. After a failure, all instances of the run have been terminated, or a problem says what is left. */
+async function launchInstances(
+  fleet: FleetComponents,
+  { parts, instancesMin, launching, ...options }: LaunchInstancesOptions,
+): Promise<Result<Fleet>> {
+  const ordered = launchFleet(fleet, parts, instancesMin, launching.signal, options).catch(notRecorded);
+  const launched = (await Promise.race([ordered, launching.abandoned])) ?? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts)));
+  if (launched.ok) reportLaunchErrors(launched.value, err);
+  return launched;
+}
+
+function reportLaunchErrors({ errors }: Fleet, print: (text: string) => void): void {
+  for (const { message } of errors) print(`the launch continues with fewer instances: ${message}`);
+}
+
+/** Launches the committee. Once a majority exists, the other members get a limited time before their requests are canceled. */
+export async function launchCommittee(
+  fleet: FleetComponents,
+  parts: readonly FleetPart[],
+  launching: LaunchInterrupts,
+): Promise<Result<Fleet>> {
+  const instancesMin = majorityOf(parts.length);
+  let untilMs = Number.POSITIVE_INFINITY;
+  const mayProceed: FleetOptions['mayProceed'] = (_open, instances) => {
+    if (instances.length >= instancesMin) untilMs = Math.min(untilMs, fleet.wallNowMs() + STRAGGLER_MS);
+    return fleet.wallNowMs() >= untilMs;
+  };
+  const launched = await launchInstances(fleet, { parts, instancesMin, launching, mayProceed });
+  const open = launched.ok ? launched.value.open : undefined;
+  if (open === undefined) return launched;
+  open.cancel();
+  const answered = await Promise.race([open.completed, launching.abandoned]);
+  return answered === null ? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts))) : ok(answered);
+}
+
+/**
+ * The run need not wait for pending requests once enough nodes have joined or half of --join-within has passed; the
+ * swarm then decides. However, no load may start on an instance that does not have its reserved address yet.
+ */
+function mayStartRun({ clouds, flags, minNodes }: LaunchContext, { node }: Seed): NonNullable<FleetOptions['mayProceed']> {
+  const untilMs = clouds.fleet.wallNowMs() + flags.joinWithin / 2;
+  return (open) => {
+    if (open.some(({ cloud, request }) => request.address === 'reserved' && clouds.typeOf(cloud).bootsWithReservedAddress !== true))
+      return false;
+    return clouds.fleet.wallNowMs() >= untilMs || node.status().nodes.filter(({ load }) => load).length >= minNodes;
+  };
+}
+
+const INTERRUPTED: Problem = { code: 'QUILT_LAUNCH_INTERRUPTED', message: 'the launch was interrupted' };
+
+function notRecorded(error: Error): Result<never> {
+  if (error instanceof NotRecorded) return fail(error.problem);
+  throw error;
+}
+
+/** Ends a launch that did not reach its run. Problems found before anything was requested count as bad configuration. */
+export async function abandonLaunch(seed: Seed | null, problems: readonly Problem[]): Promise<void> {
+  seed?.node.signal('now');
+  await seed?.exited;
+  const codes = new Set<string>(problems.map(({ code }) => code));
+  const exit: ExitName = codes.has('QUILT_LAUNCH_SHORT') ? 'capacityNeverReached' : 'badConfiguration';
+  finishWithProblems(problems, codes.has('QUILT_LAUNCH_INTERRUPTED') ? 'stoppedByOperator' : exit);
+}
+
+export interface FleetRunOptions {
+  readonly seed: Seed;
+  /** One part for each of the plan's first requests: all of them, or all but the committee. */
+  readonly parts: readonly FleetPart[];
+  readonly launching: LaunchInterrupts;
+  /** The bundle server on this computer, or null with a committee. */
+  readonly server: BundleServer | null;
+  /** The record of the committee, which is already running. */
+  readonly earlier?: FleetRecord;
+}
+
+/** Returns a function that gives the reason why the run cannot start on a subset of the instances, or null if it can. */
+function shortfallCheck(
+  { prepared, requests, minNodes }: LaunchContext,
+  parts: readonly FleetPart[],
+): NonNullable<FleetOptions['unsuitableReason']> {
+  const load = loadOf(requests);
+  return (instances) => {
+    const byRequest = Map.groupBy(instances, ({ orderId }) => orderId);
+    const present = load.map((request, index) => ({ ...request, count: byRequest.get(parts[index]?.request.orderId ?? '')?.length ?? 0 }));
+    if (instanceCountOf(present) < minNodes) return `needs ${minNodes} that generate load`;
+    const misfit = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present) : null;
+    return misfit === null ? null : `they do not suffice: ${misfit}`;
+  };
+}
+
+/** Resolves to the reason if too few instances were delivered or remain while the swarm forms, and otherwise to null. */
+async function watchShortfall(
+  plan: LaunchContext,
+  parts: readonly FleetPart[],
+  { record, instances }: Fleet,
+  { isForming, confirm }: Required<Pick<TerminationWatchOptions, 'isForming' | 'confirm'>>,
+): Promise<string | null> {
+  const shortfallOf = shortfallCheck(plan, parts);
+  const shortfall = shortfallOf(instances);
+  if (shortfall !== null && isForming() && (await confirm()))
+    return `run ${record.runId} got ${instances.length} instances but ${shortfall}`;
+  // A run can start without a redundant seed.
+  const loadRequestIds = new Set(parts.slice(0, loadOf(plan.requests).length).map(({ request }) => request.orderId));
+  const ofLoad = instances.filter(({ orderId }) => loadRequestIds.has(orderId));
+  return watchTerminations({
+    ...plan.clouds.fleet,
+    record,
+    instances: ofLoad,
+    suffice: (remaining) => shortfallOf(remaining) === null,
+    isForming,
+    confirm,
+  });
+}
+
+export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, server, earlier }: FleetRunOptions): Promise<void> {
+  const { prepared, flags, runFolder, clouds, requests, minNodes } = plan;
+  const load = loadOf(requests);
+  const wanted = instanceCountOf(requests.slice(0, parts.length));
+  err(`launching ${wanted} instances: ${parts.map(({ cloud, request }) => `${cloud} ${request.region} ${request.count}`).join(', ')}`);
+  const { host, meshPort } = flags;
+  if (host !== undefined && server !== null) err(portsLine(host.urlHost, meshPort, server.port, plan.rawFlags));
+  const instancesMin = wanted - instanceCountOf(load) + minNodes;
+  const takeover = createTakeover(clouds.fleet);
+  const options = { earlier, unsuitableReason: shortfallCheck(plan, parts), hint: MIN_NODES_HINT, mayProceed: mayStartRun(plan, seed) };
+  const launched = await launchInstances({ ...clouds.fleet, journal: takeover.journal }, { parts, instancesMin, launching, ...options });
+  if (!launched.ok) return abandonLaunch(seed, launched.problems);
+  launching.release();
+  const { record, open } = launched.value;
+  const answered = open?.completed ?? Promise.resolve(launched.value);
+  const starting =
+    open === undefined ? `${launched.value.instances.length} instances are starting` : 'continuing while launch requests are still pending';
+  err(`${starting}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
+  const { node } = seed;
+  const committee = earlier?.launched?.machines;
+  const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
+  const machines = createLaunchTeardown(clouds.fleet, record, open);
+  let missing = null as ReturnType<typeof watchInstanceJoins> | null;
+  let machineCount = record.launched?.machines.length;
+  let left: readonly Problem[] = [];
+  let cannotStart = false;
+  /** Cleared before teardown, so that instances terminated by the launcher are not reported as lost. */
+  let isWaiting = true;
+  const isForming = (): boolean => isWaiting && node.status().phase === 'forming';
+  const confirm = async (): Promise<boolean> => observer === null || isConfirmedForming(node);
+  /** Resolves to the reason why the run cannot start, or to null. */
+  const watchInstances = async (fleet: Fleet, print: (text: string) => void): Promise<string | null> => {
+    const { instances } = fleet;
+    machineCount = fleet.record.launched?.machines.length;
+    if (!isWaiting) return null;
+    if (open !== undefined) reportLaunchErrors(fleet, print);
+    if (server === null || host !== undefined)
+      missing = watchInstanceJoins({ node, server, parts, instances, host: host?.urlHost ?? '', meshPort });
+    missing?.watch(print);
+    return watchShortfall(plan, parts, fleet, { isForming, confirm });
+  };
+  const watchTakeover = async (print: (text: string) => void): Promise<void> => {
+    const { onCoordinatorLoss = prepared.scenario.policies.onCoordinatorLoss } = flags;
+    if (observer === null && onCoordinatorLoss !== 'reelect') return;
+    const hasTakenOver = await takeover.watch(
+      () => node.status().phase,
+      () => !isWaiting,
+    );
+    if (hasTakenOver && observer !== null) print('the committee has taken over; this machine may sleep or go offline');
+  };
+  const managed: ManagedNodes = {
+    stopMsMax: STOP_MS_MAX,
+    sigtermDrainMs: SIGTERM_DRAIN_MS,
+    watch(print, giveUp) {
+      observer?.watch(print, giveUp);
+      void watchTakeover(print);
+      void answered.then(async (fleet) => {
+        const message = await watchInstances(fleet, print);
+        if (message === null) return;
+        cannotStart = true;
+        observer?.cancel();
+        const advice =
+          minNodes < instanceCountOf(load) ? 'the others do not reach --min-nodes or cannot generate the load' : MIN_NODES_HINT;
+        giveUp({ exit: 'capacityNeverReached', message: `${message}; ${advice}` });
+      });
+    },
+    resolveEnd: observer?.resolveEnd,
+    interrupted(interrupts, hasLeft) {
+      isWaiting = false;
+      observer?.cancel();
+      if (interrupts > 1 || hasLeft) machines.terminateNow();
+      if (interrupts > 2) machines.giveUp();
+      if (hasLeft)
+        err(
+          interrupts > 2 ? 'leaving' : `terminating the instances now; a third interrupt leaves them to quilt-swarm reap ${record.runId}`,
+        );
+    },
+    async end({ phase, interrupts }) {
+      isWaiting = false;
+      missing?.end(phase, interrupts);
+      // If the swarm never formed or its committee was lost, the nodes get no command to leave, so terminate them
+      // immediately.
+      left = await machines.end(observer === null ? phase !== 'forming' : phase === 'sealed');
+      if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}instances have terminated`);
+    },
+  };
+  const drive = plan.controlled?.drive ?? ((init: DriveRunOptions) => driveRun(init, plan.openConsole));
+  const exit = await drive({ seed, prepared, folder: runFolder, flags, runId: record.runId, managed }).catch((error) => {
+    isWaiting = false;
+    return terminateAndRethrow(machines)(error);
+  });
+  if (!cannotStart) for (const line of missing?.lines() ?? []) err(line);
+  if (left.length > 0) return finishWithProblems(left, exitAfterTeardown(exit, left));
+  finish(await plan.gate(exit, runFolder));
+}

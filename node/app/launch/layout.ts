@@ -1,0 +1,193 @@
+// Derives the full layout of a launch from its load instances: the committee or redundant seeds, the disk space of each
+// instance, and the number of instances that the run needs to start. `launch`, `plan` and the console all use it, so
+// they show the same cost and reject the same input. No provider is contacted.
+
+import { InvalidArgumentError, Option } from 'commander';
+import { concentrationWarning, placeCommittee } from '../../../bootstrap/committee-placement.ts';
+import { INSTANCES_MAX, type InstanceRequest, type LaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { vcpusOf } from '../../../bootstrap/prices.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
+import { plural } from '../../stats/units.ts';
+import { minNodesProblem } from './capacity.ts';
+import type { LaunchedPlan } from './cost.ts';
+import { currentPrices } from './price-tables.ts';
+import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
+
+export interface LayoutFlags {
+  readonly committee?: number;
+  readonly seedOn?: readonly string[];
+  readonly minNodes?: MinNodes;
+  readonly maxWall?: number;
+  /** For these two, only presence matters. */
+  readonly host?: unknown;
+  readonly artifacts?: unknown;
+  /** The launcher coordinates for the whole run, as in a search, so no load instance votes. */
+  readonly isLedBySeed?: boolean;
+}
+
+export interface LaunchLayout {
+  /** The load instances come first. */
+  readonly requests: readonly InstanceRequest[];
+  /** Counts load instances only. */
+  readonly minNodes: number;
+}
+
+/** A launch with more load instances gets a committee by default, because their statistics would overload a laptop and its link. */
+export const LARGE_LAUNCH = 50;
+const COMMITTEE_SIZES = [1, 3, 5];
+const COMMITTEE_SIZE_DEFAULT = 5;
+/** A voter of a large swarm keeps two threads busy, and needs headroom to renew its lease on time. */
+const VOTER_VCPUS = { small: 2, large: 4 };
+
+export const instanceCountOf = (requests: readonly LaunchRequest[]): number => requests.reduce((sum, { count }) => sum + count, 0);
+export const committeeOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isCommittee }) => isCommittee);
+export const loadOf = (requests: readonly InstanceRequest[]): InstanceRequest[] => requests.filter(({ isSeed }) => !isSeed);
+export const mayBeSpot = ({ markets }: LaunchRequest): boolean => markets.includes('spot');
+
+/** Whether any instance runs on another computer. */
+export const hasRemoteInstances = (requests: readonly LaunchRequest[]): boolean => requests.some(({ cloud }) => cloud !== 'local');
+
+function committeeArgument(text: string): number {
+  if (['0', ...COMMITTEE_SIZES.map(String)].includes(text)) return Number(text);
+  throw new InvalidArgumentError('Expected 0, 1, 3 or 5.');
+}
+
+export const layoutOptions = (): Option[] => [
+  new Option(
+    '--committee <0|1|3|5>',
+    `number of extra on-demand instances that coordinate the run, so that this machine needs no open port and may go offline (default: ${COMMITTEE_SIZE_DEFAULT} for more than ${LARGE_LAUNCH} load instances without --host, otherwise 0)`,
+  ).argParser(committeeArgument),
+  new Option(
+    '--seed-on <cloud:region:type=count>',
+    'instances that generate no load: the committee if the launch has one, otherwise redundant seeds; repeatable',
+  )
+    .argParser((text, all: readonly string[]) => [...all, text])
+    .default([], ''),
+  minNodesOption(),
+];
+
+/** Fails with QUILT_LAUNCH_REQUEST, QUILT_COMMITTEE or QUILT_MIN_NODES. */
+export function planLayout(planned: LaunchedPlan, load: readonly LaunchRequest[], flags: LayoutFlags): Result<LaunchLayout> {
+  const { seedOn = [] } = flags;
+  const named = seedOn.length === 0 ? ok([]) : parseLaunchRequests(seedOn);
+  const seeds = named.ok ? seedsFor(load, named.value, flags) : named;
+  const minNodes = resolveMinNodes(flags.minNodes, instanceCountOf(load));
+  const tooFew = minNodes.ok && flags.minNodes !== undefined ? minNodesProblem(planned.plan, load, minNodes.value) : null;
+  if (!seeds.ok || !minNodes.ok || tooFew !== null)
+    return fail(...[seeds, minNodes].flatMap((result) => (result.ok ? [] : result.problems)), ...(tooFew === null ? [] : [tooFew]));
+  const requests = [...load.map((request) => ({ ...request, isSeed: false })), ...seeds.value];
+  // The launcher's node is a member too.
+  if (instanceCountOf(committeeOf(requests)) > 0 && instanceCountOf(requests) >= INSTANCES_MAX)
+    return unplaceable(
+      `a swarm has at most ${INSTANCES_MAX} nodes, including the committee and this machine`,
+      'use fewer, larger instances',
+    );
+  return ok({ requests: withDisks(planned, requests, flags), minNodes: minNodes.value });
+}
+
+const unplaceable = (reason: string, hint: string): Result<never> =>
+  fail({ code: 'QUILT_COMMITTEE', message: `the committee cannot be placed: ${reason}`, hint });
+
+function seedsFor(load: readonly LaunchRequest[], named: readonly LaunchRequest[], flags: LayoutFlags): Result<InstanceRequest[]> {
+  const isLarge = instanceCountOf(load) > LARGE_LAUNCH;
+  const committee =
+    named.length > 0
+      ? placeManually(load, named, flags.committee)
+      : placeAutomatically(load, flags.committee ?? COMMITTEE_SIZE_DEFAULT, isLarge);
+  // With --host, the instances connect to this machine, which may be unable to reach them on a private network.
+  const isDefault = committee.ok && flags.host === undefined && (isLarge || (named.length > 0 && hasRemoteInstances([...load, ...named])));
+  const isWanted = flags.committee === undefined ? isDefault : flags.committee > 0;
+  if (!isWanted) return ok(named.map((request) => ({ ...request, isSeed: true })));
+  return committee.ok ? ok(committee.value.map((request) => ({ ...request, isSeed: true, isCommittee: true }))) : committee;
+}
+
+/** Other instances cannot reach a local one, and ssh hosts are not created on demand, so neither is chosen automatically. */
+function placeAutomatically(load: readonly LaunchRequest[], size: number, isLarge: boolean): Result<readonly LaunchRequest[]> {
+  const eligible = hasRemoteInstances(load) ? load.filter(({ cloud }) => currentPrices().get(cloud)?.isOwn !== true) : load;
+  if (eligible.length === 0)
+    return unplaceable(
+      'the launch has no provider that creates instances',
+      `name ${plural(size, 'host')} with --seed-on, or use --committee 0 with --host`,
+    );
+  return ok(placeCommittee({ load: eligible, size, vcpusMin: VOTER_VCPUS[isLarge ? 'large' : 'small'], tables: currentPrices() }));
+}
+
+function placeManually(load: readonly LaunchRequest[], named: readonly LaunchRequest[], size?: number): Result<readonly LaunchRequest[]> {
+  const count = instanceCountOf(named);
+  if (count !== (size ?? count) || !COMMITTEE_SIZES.includes(count))
+    return unplaceable(
+      `--committee is ${size}, but --seed-on names ${plural(count, 'instance')}`,
+      'make the numbers equal, or omit --seed-on',
+    );
+  if (named.some(mayBeSpot))
+    return unplaceable('--seed-on names spot instances, which can be reclaimed together', 'remove @spot from --seed-on');
+  if (hasRemoteInstances([...load, ...named]) && named.some(({ cloud }) => cloud === 'local'))
+    return unplaceable('remote instances cannot reach a local one', 'name instances of another provider with --seed-on');
+  return ok(named);
+}
+
+/** Every image has this much free space, so smaller runs neither request nor check a disk size. */
+const DATA_GB_FREE = 2;
+/** Number of load instances per request that get a voter's disk, so that they can replace a lost committee member. */
+const STANDBYS_MAX = 3;
+
+const spaceFor = (bytes: number): Pick<InstanceRequest, 'dataGB'> =>
+  bytes <= DATA_GB_FREE * 1e9 ? {} : { dataGB: Math.ceil(bytes / 1e9) };
+
+/** A voter stores the history of the whole run. Giving that much disk to hundreds of load instances would exceed most quotas. */
+function withDisks({ scenario, plan }: LaunchedPlan, requests: readonly InstanceRequest[], flags: LayoutFlags): InstanceRequest[] {
+  const { loadNodeBytes, voterBytes } = estimateDiskBytes({
+    nodes: instanceCountOf(loadOf(requests)),
+    durationMs: Math.min(plan.durationMs + plan.gracefulStopMs, flags.maxWall ?? scenario.deadlineMs),
+    groups: scenario.groups.length,
+    hasArtifactStore: flags.artifacts !== undefined,
+  });
+  const voting = spaceFor(voterBytes + loadNodeBytes);
+  return requests.flatMap((request) => {
+    if (request.isSeed) return { ...request, ...spaceFor(voterBytes) };
+    const isSpot = mayBeSpot(request) && currentPrices().get(request.cloud)?.isOwn !== true;
+    if (isSpot || flags.isLedBySeed === true) return { ...request, ...spaceFor(loadNodeBytes) };
+    if (voting.dataGB === undefined || committeeOf(requests).length === 0) return { ...request, ...voting };
+    const isResizable = currentPrices().get(request.cloud)?.diskGB !== undefined;
+    const standbys = isResizable ? Math.min(STANDBYS_MAX, request.count) : 0;
+    const others = { ...request, ...spaceFor(loadNodeBytes), count: request.count - standbys, isSpare: true };
+    return [others, { ...request, ...voting, count: standbys }].filter(({ count }) => count > 0);
+  });
+}
+
+function diskLine(requests: readonly InstanceRequest[]): string[] {
+  const sized = [...Map.groupBy(requests, ({ dataGB = 0 }) => dataGB)]
+    .filter(([dataGB]) => dataGB > 0)
+    .sort(([one], [other]) => other - one);
+  const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(instanceCountOf(some), 'instance')}`);
+  return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
+}
+
+/** Returns the instance types whose core count is unknown before they boot. */
+export function unsizedTypes(requests: readonly LaunchRequest[]): string[] {
+  const names = requests.flatMap(({ cloud, machineTypes }) =>
+    machineTypes.filter((type) => vcpusOf(currentPrices().get(cloud), [type]) === null).map((type) => `${cloud} ${type}`),
+  );
+  return [...new Set(names)];
+}
+
+export const unsizedText = (types: readonly string[]): string => `the number of cores of ${types.join(', ')} is unknown`;
+
+/** Returns the lines that `plan` and `launch` print about the layout, above the cost. */
+export function layoutLines({ requests, minNodes }: LaunchLayout): string[] {
+  const committee = committeeOf(requests);
+  const loadCount = instanceCountOf(loadOf(requests));
+  const members = committee.map(({ count, cloud, region, machineTypes }) => `${count} x ${cloud} ${region} ${machineTypes.join(',')}`);
+  const warning = concentrationWarning(committee);
+  const unsized = unsizedTypes(loadOf(requests));
+  const isMissing = committee.length === 0 && loadCount > LARGE_LAUNCH;
+  return [
+    ...(committee.length === 0 ? [] : [`committee   ${members.join(', ')}; on demand, without load`]),
+    ...(warning === null ? [] : [`  ${warning}`]),
+    ...(isMissing ? ['committee   none: this machine votes and must stay online and reachable; --committee 5 is advised'] : []),
+    ...diskLine(requests),
+    ...(minNodes < loadCount ? [`start       with at least ${minNodes} of ${loadCount} load instances; the others may join late`] : []),
+    ...(minNodes < loadCount && unsized.length > 0 ? [`  this minimum is checked only when nodes join: ${unsizedText(unsized)}`] : []),
+  ];
+}

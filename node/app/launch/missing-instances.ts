@@ -1,0 +1,100 @@
+// Diagnoses instances that were launched but have not joined. Whether any has requested the bundle distinguishes a
+// blocked port from later failures. For the rest, it prints each provider's command to read an instance's console.
+
+import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
+import type { Instance } from '../../../bootstrap/cloud.ts';
+import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import type { Phase } from '../../core/messages.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+
+/** Instances boot and download the program within two minutes. At this point the user can still inspect one. */
+const LATE_MS = 240_000;
+
+export interface JoinProgress {
+  /** Number of instances that were launched. */
+  readonly wanted: number;
+  readonly joined: number;
+  readonly bundle: ReturnType<BundleServer['counters']>;
+  readonly host: string;
+  readonly bundlePort: number;
+  readonly meshPort: number;
+}
+
+/** Returns a diagnosis, or null if all instances have joined. */
+export function diagnoseMissingInstances({ wanted, joined, bundle, host, bundlePort, meshPort }: JoinProgress): string | null {
+  if (joined >= wanted) return null;
+  const all = `${wanted} instance${wanted === 1 ? '' : 's'}`;
+  const fetched = Math.min(wanted, bundle.fetched);
+  if (joined > 0) return `${joined} of ${all} joined, and ${fetched} downloaded the program: check the consoles of the others`;
+  if (fetched > 0)
+    return `${fetched} of ${all} downloaded the program, but none joined: check that TCP port ${meshPort} is open at ${host}`;
+  if (bundle.asked > 0)
+    return `none of ${all} has the whole program yet: this computer's uplink may be too slow; allow more time with --join-within`;
+  return `none of ${all} has downloaded the program: check that TCP port ${bundlePort} is open at ${host}`;
+}
+
+type InstanceLocation = Pick<Instance, 'id' | 'region' | 'zone'>;
+
+const openstack = ({ id }: InstanceLocation): string => `openstack console log show ${id}`;
+
+/** The command that shows an instance's console, by provider name. */
+const CONSOLE: Readonly<Record<string, (machine: InstanceLocation) => string>> = {
+  aws: ({ id, region }) => `aws ec2 get-console-output --latest --output text --region ${region} --instance-id ${id}`,
+  gce: ({ id, zone }) => `gcloud compute instances get-serial-port-output ${id.split('/').at(-1)} --zone ${zone}`,
+  openstack,
+  rackspace: openstack,
+};
+
+/** Returns one command per provider, because its instances usually fail for the same reason. */
+export function consoleCommands(machines: readonly (InstanceLocation & { readonly cloud: string })[]): string[] {
+  const first = machines.filter(({ cloud }, index) => machines.findIndex((each) => each.cloud === cloud) === index);
+  return first.flatMap((machine) => CONSOLE[machine.cloud]?.(machine) ?? []);
+}
+
+export interface JoinWatchOptions {
+  readonly node: NodeProcess;
+  /** Null if the instances get the program from a committee. */
+  readonly server: BundleServer | null;
+  readonly parts: readonly FleetPart[];
+  readonly instances: readonly Instance[];
+  readonly host: string;
+  readonly meshPort: number;
+}
+
+/** Prints the diagnosis once during the wait, and again if the wait fails. */
+export function watchInstanceJoins({ node, server, parts, instances, host, meshPort }: JoinWatchOptions) {
+  const clouds = new Map(parts.map(({ cloud, request }) => [request.orderId, cloud]));
+  const machines = instances.map((instance) => ({ ...instance, cloud: clouds.get(instance.orderId) ?? '' }));
+  let cancel: () => void = () => {};
+  let isLate = false;
+  let last: readonly string[] = [];
+  const diagnose = (): readonly string[] => {
+    const { nodes, node: self } = node.status();
+    const joined = nodes.filter((each) => each.node !== self && each.state !== 'lost' && (server !== null || each.load)).length;
+    const wanted = instances.length;
+    const withCommittee =
+      joined >= wanted ? null : `${joined} of ${wanted} load instances joined; their consoles show how far the others got`;
+    const diagnosis =
+      server === null
+        ? withCommittee
+        : diagnoseMissingInstances({ wanted, joined, bundle: server.counters(), host, bundlePort: server.port, meshPort });
+    return diagnosis === null ? [] : [diagnosis, ...consoleCommands(machines).map((command) => `  ${command}`)];
+  };
+  return {
+    watch(print: (text: string) => void): void {
+      cancel = createRuntimeClock(monotonicNowMs, wallNowMs).after(LATE_MS, () => {
+        isLate = true;
+        if (node.status().phase === 'forming') for (const line of diagnose()) print(line);
+      });
+    },
+    /** Call before the teardown. Gives no diagnosis if the user interrupted early. */
+    end(phase: Phase, interrupts: number): void {
+      cancel();
+      if (phase === 'forming' && (isLate || interrupts === 0)) last = diagnose();
+    },
+    /** The final diagnosis, to be printed last. */
+    lines: () => last,
+  };
+}

@@ -1,0 +1,168 @@
+// Lets a launcher observe a run that its committee coordinates. The launcher may have slept or lost its network, so
+// silence alone proves nothing: only the coordinator can confirm that the run has not started, and time without contact
+// counts only while the committee's providers respond.
+
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { majorityOf } from '../../../bootstrap/committee-placement.ts';
+import {
+  cloudOf,
+  type FleetComponents,
+  type FleetRecord,
+  type FleetRegion,
+  isAlive,
+  type RecordedInstance,
+} from '../../../bootstrap/fleet-record.ts';
+import { err } from '../../adapters/terminal.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
+import type { Seed } from '../run/compose-seed.ts';
+import type { ManagedNodes } from '../run/drive-run.ts';
+import { type OpenFlags, openRun } from '../report/open-run.ts';
+import { summaryText } from '../run-report.ts';
+
+const POLL_MS = { local: 1000, remote: 15_000 };
+/**
+ * Consecutive polls without contact after which the launcher warns, and after which it gives up if a majority of the committee's
+ * instances is gone: 2 minutes at remote providers. Load instances may have replaced those members, and need time to be found.
+ */
+const SILENT_POLLS = { warning: 2, majorityGone: 8 };
+/** A network that allows only HTTPS looks like a dead swarm, so silence alone never terminates a run. */
+const UNREACHABLE = 'no node of the run is reachable, although the providers are; the run may still be active, and Ctrl-C terminates it';
+
+/** Whether the coordinator confirms at this moment that the swarm is still forming. */
+export async function isConfirmedForming(node: Pick<NodeProcess, 'control'>): Promise<boolean> {
+  const response = await node.control({ ask: 'status' });
+  const status = response.ok ? (response.value as StatusView) : null;
+  return status?.isCoordinator === true && status.phase === 'forming';
+}
+
+interface RunEndWatch {
+  readonly fleet: Pick<FleetComponents, 'clouds' | 'sleep' | 'wallNowMs'>;
+  readonly record: FleetRecord;
+  readonly committee: readonly RecordedInstance[];
+  /** While the launcher's node has a peer, the run has not ended and no provider is polled. */
+  readonly isConnected: () => boolean;
+  readonly isCancelled: () => boolean;
+  /** Called once each time that contact is lost while this machine is online. */
+  readonly warn: (text: string) => void;
+}
+
+const MISSED = 'the run ended while this machine was out of contact';
+
+const isIn = (location: FleetRegion, { cloud, region }: RecordedInstance): boolean =>
+  location.cloud === cloud && location.region === region;
+
+/** Queries the providers about the run. `isOnline` means that at least one region of the committee responded. */
+async function queryProviders({ fleet, record: { runId, places }, committee }: RunEndWatch) {
+  const lists = await Promise.all(places.map(({ cloud, region }) => cloudOf(fleet, cloud).list({ region, runId })));
+  const responded = places.flatMap((location, index) => {
+    const listed = lists[index];
+    return listed?.ok ? { place: location, alive: new Set(listed.value.filter(isAlive).map(({ id }) => id)) } : [];
+  });
+  return {
+    isOnline: responded.some(({ place: location }) => committee.some((member) => isIn(location, member))),
+    areAllGone: responded.length === places.length && responded.every(({ alive }) => alive.size === 0),
+    membersGone: committee.filter((member) =>
+      responded.some(({ place: location, alive }) => isIn(location, member) && !alive.has(member.id)),
+    ).length,
+  };
+}
+
+/** Resolves to the reason why the run counts as ended, or to null if the wait is canceled. */
+async function awaitRunOver(watch: RunEndWatch): Promise<string | null> {
+  const { fleet, record, committee, isConnected, isCancelled, warn } = watch;
+  const pollMs = POLL_MS[record.places.every(({ cloud }) => cloud === 'local') ? 'local' : 'remote'];
+  let silentPolls = 0;
+  for (;;) {
+    await fleet.sleep(pollMs);
+    if (isCancelled()) return null;
+    if (isConnected()) {
+      silentPolls = 0;
+      continue;
+    }
+    if (fleet.wallNowMs() >= record.expiresWallMs) return MISSED;
+    const { isOnline, areAllGone, membersGone } = await queryProviders(watch);
+    if (isCancelled()) return null;
+    if (areAllGone) return 'all instances terminated before a report reached this machine';
+    silentPolls = isOnline && !isConnected() ? silentPolls + 1 : 0;
+    if (silentPolls >= SILENT_POLLS.majorityGone && committee.length - membersGone < majorityOf(committee.length))
+      return `${membersGone} of the ${committee.length} committee instances are gone, and no voter is reachable`;
+    if (silentPolls === SILENT_POLLS.warning) warn(UNREACHABLE);
+  }
+}
+
+export interface ObserveInit extends Pick<RunEndWatch, 'fleet' | 'record' | 'committee'> {
+  readonly seed: Pick<Seed, 'node' | 'seedState'>;
+  readonly flags: OpenFlags & { readonly artifacts?: string };
+  readonly runFolder: string;
+}
+
+export interface RunObserver extends Required<Pick<ManagedNodes, 'watch' | 'resolveEnd'>> {
+  /** Stops waiting for the instances to terminate on their own, because the launcher is ending the run. */
+  cancel(): void;
+}
+
+export function observeRun({ seed, fleet, record, committee, flags, runFolder }: ObserveInit): RunObserver {
+  const { node } = seed;
+  const cancelled = Promise.withResolvers<null>();
+  let isCancelled = false;
+  let hasLeft = false;
+  const cancel = (): void => {
+    isCancelled = true;
+    cancelled.resolve(null);
+  };
+  const isConnected = (): boolean => !hasLeft && seed.seedState().connected;
+  let warn: (text: string) => void = () => {};
+  const over = Promise.race([
+    awaitRunOver({ fleet, record, committee, isConnected, isCancelled: () => isCancelled, warn: (text) => warn(text) }),
+    cancelled.promise,
+  ]);
+  let isKnownOver = false;
+  return {
+    cancel,
+    watch(print, giveUp) {
+      warn = print;
+      void over.then((message) => {
+        isKnownOver = message !== null;
+        if (message !== null && !hasLeft && node.status().phase !== 'sealed') giveUp({ exit: 'quorumLost', message });
+      });
+    },
+    async resolveEnd(left) {
+      hasLeft = true;
+      warn = err;
+      const { phase, sinceT0Ms } = node.status();
+      const hasReport = node.report() !== null || existsSync(join(runFolder, RUN_FILES.facts));
+      const isOfSurvivor = left.hasSurvivingReport === true;
+      if (isOfSurvivor) err(`${left.message}; the report is from a surviving voter`);
+      if (isCancelled || isOfSurvivor || (phase === 'sealed' && (hasReport || sinceT0Ms === null))) {
+        cancel();
+        return left;
+      }
+      if (!isKnownOver)
+        err('this machine has lost contact with the run and is waiting for its instances to shut down; Ctrl-C terminates them');
+      const reason = await over;
+      if (reason === null) return { exit: 'stoppedByOperator', message: 'interrupted while this machine was out of contact with the run' };
+      const exit = phase === 'sealed' ? left.exit : 'quorumLost';
+      // The node's own summary, which has no measurements, is shown in place of the message.
+      const withoutReport = (message: string): NodeExit => {
+        if (node.report() !== null) err(message);
+        return { exit, message };
+      };
+      if (flags.artifacts === undefined)
+        return withoutReport(`${reason}; use --artifacts to keep the measurements after the instances terminate`);
+      const again = shellJoin('quilt-swarm', 'report', `${flags.artifacts}#${record.runId}`);
+      const stored = await openRun(flags.artifacts, { ...flags, of: record.runId });
+      if (!stored.ok) return withoutReport(`${reason}, and ${stored.problems[0]?.message}; try again with ${again}`);
+      err(`${reason}; the report is from the artifact store: ${again}`);
+      const { summary } = stored.value;
+      // This node wrote them without any measurements, so a report made from them would contradict the stored one.
+      for (const name of [RUN_FILES.facts, RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat])
+        rmSync(join(runFolder, name), { force: true });
+      writeSummaryTo(runFolder, summary, summaryText(summary));
+      return { exit: summary.verdict.exit, message: reason, summary };
+    },
+  };
+}

@@ -1,0 +1,138 @@
+// Finds and terminates runs that may have leaked resources, for `reap` and `reap --watch`: those recorded on this
+// computer, and those with tagged resources in the given regions. A region that cannot be listed is reported as a
+// problem, never as empty.
+
+import { checkAccountMatches } from '../../../bootstrap/fleet-accounts.ts';
+import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
+import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
+import { stateOfLauncher } from '../../../bootstrap/launcher.ts';
+import { groupTaggedResources, type RunExpiryInfo, type TaggedRun } from '../../../bootstrap/orphaned-runs.ts';
+import { checkClockSkew } from '../../../bootstrap/provider-clock.ts';
+import type { Problem, Result } from '../../base/errors.ts';
+import type { LaunchEnvironment, OpenClouds } from './clouds.ts';
+
+export type CloudOpener = (names: readonly string[], where?: LaunchEnvironment) => Promise<Result<OpenClouds>>;
+
+export interface OrphanCandidate extends RunExpiryInfo {
+  readonly runId: string;
+  /** Regions from its record, and those where its tags were found. */
+  readonly places: readonly FleetRegion[];
+  readonly record: LaunchRecord | null;
+  /** Regions where its tags were found, or that the user named. */
+  readonly seenAt: readonly string[];
+}
+
+export interface ScannedRegion {
+  readonly place: FleetRegion;
+  readonly runs: readonly TaggedRun[];
+}
+
+export interface OrphanScan {
+  readonly runs: readonly OrphanCandidate[];
+  /** Regions whose instances were listed. A failure to list their other resources is in `problems`. */
+  readonly scanned: readonly ScannedRegion[];
+  readonly problems: readonly Problem[];
+}
+
+export const formatFleetRegion = ({ cloud, region }: FleetRegion): string => `${cloud} ${region}`;
+
+export async function scanForRuns(places: readonly FleetRegion[], journals: LaunchJournals, open: CloudOpener): Promise<OrphanScan> {
+  const { records, problems } = journals.read();
+  const results = await Promise.all(places.map((location) => scanRegion(location, open)));
+  const scanned = results.flatMap(({ seen }) => seen ?? []);
+  const tagged = Map.groupBy(
+    scanned.flatMap(({ runs }) => runs),
+    ({ runId }) => runId,
+  );
+  const recorded = new Map(records.map((record) => [record.runId, record]));
+  const runs = [...new Set([...recorded.keys(), ...tagged.keys()])].map((runId) =>
+    toOrphanCandidate(runId, recorded.get(runId), tagged.get(runId)),
+  );
+  return { runs, scanned, problems: [...problems, ...results.flatMap((look) => look.problems)] };
+}
+
+export function toOrphanCandidate(runId: string, record: LaunchRecord | undefined, tagged: readonly TaggedRun[] = []): OrphanCandidate {
+  const ends = tagged.flatMap(({ expiresWallMs }) => expiresWallMs ?? []);
+  // Prefer the recorded region, which also has the account.
+  const places = new Map(
+    [...tagged.map(({ place: location }) => location), ...(record?.places ?? [])].map((location) => [
+      formatFleetRegion(location),
+      location,
+    ]),
+  );
+  return {
+    runId,
+    places: [...places.values()],
+    record: record ?? null,
+    seenAt: tagged.map(({ place: location }) => formatFleetRegion(location)),
+    recordedEndMs: record?.expiresWallMs ?? null,
+    taggedEndMs: ends.length === 0 ? null : Math.max(...ends),
+    launcher: launcherOf(record),
+  };
+}
+
+function launcherOf(record: LaunchRecord | undefined): RunExpiryInfo['launcher'] {
+  if (record?.launcher === undefined) return 'unknown';
+  const state = stateOfLauncher(record.launcher);
+  return state === 'gone' && record.outlivesLauncher === true ? 'unknown' : state;
+}
+
+async function scanRegion(location: FleetRegion, open: CloudOpener): Promise<{ seen: ScannedRegion | null; problems: readonly Problem[] }> {
+  try {
+    const opened = await open([location.cloud]);
+    if (!opened.ok) return { seen: null, problems: opened.problems };
+    const cloud = opened.value.cloudOf(location.cloud);
+    const listed = await cloud.list({ region: location.region, runId: null });
+    if (!listed.ok) return { seen: null, problems: listed.problems };
+    const clock = checkClockSkew(location, cloud);
+    if (clock !== null) return { seen: null, problems: [clock] };
+    const networkResources = (await cloud.listNetworkResources?.(location.region)) ?? { ok: true, value: [] };
+    const runs = groupTaggedResources(location, listed.value, networkResources.ok ? networkResources.value : []);
+    return { seen: { place: location, runs }, problems: networkResources.ok ? [] : networkResources.problems };
+  } catch (error) {
+    // A bug in one provider module must not hide the resources at the others.
+    return {
+      seen: null,
+      problems: [{ code: 'QUILT_CLOUD_BROKE', message: `${formatFleetRegion(location)}: ${(error as Error).message}` }],
+    };
+  }
+}
+
+/**
+ * Terminates a run at each provider independently, so that one failure does not block the rest. Returns the problems
+ * with whatever remains, and deletes the run's record if there are none.
+ */
+export async function reapRun(
+  { runId, places, record, seenAt }: OrphanCandidate,
+  journals: LaunchJournals,
+  open: CloudOpener,
+): Promise<readonly Problem[]> {
+  const left = await Promise.all(
+    [...Map.groupBy(places, ({ cloud }) => cloud)].map(async ([cloud, own]) => {
+      const isSeen = (location: FleetRegion): boolean => seenAt.includes(formatFleetRegion(location));
+      const { whereabouts, account, launched } = record ?? {};
+      // Compare the account variables only if the account itself was not recorded. If the user named the region, or the
+      // run was found there, the current account is the intended one.
+      const isOpen = own.every((each) => isSeen(each) || each.account !== undefined);
+      const opened = await open([cloud], { ...(whereabouts && { whereabouts }), ...(account && !isOpen && { account }) });
+      if (!opened.ok) return opened.problems;
+      const { fleet } = opened.value;
+      const results = await Promise.all(
+        own.map(async (location) => ({ place: location, foreign: await checkAccountMatches(fleet, location) })),
+      );
+      const here = results
+        .filter(({ place: location, foreign }) => foreign === null || isSeen(location))
+        .map(({ place: location }) => location);
+      // A single provider's result does not determine whether the record can be deleted.
+      const alone = { ...fleet, journal: { ...fleet.journal, remove() {} } };
+      const expiresWallMs = record?.expiresWallMs ?? 0;
+      const problems = await terminateFleet(alone, { runId, expiresWallMs, places: here, ...(launched && { launched }) });
+      return [...results.flatMap(({ foreign }) => foreign ?? []), ...problems];
+    }),
+  );
+  const problems = left.flat();
+  if (problems.length === 0 && record !== null) journals.remove(runId);
+  return problems;
+}

@@ -1,0 +1,105 @@
+// Chooses the two ports on which cloud instances reach this computer: one for the bundle and one for the mesh. The
+// defaults are fixed, so that they can be opened in a firewall in advance, and the next pair is used if another launch
+// has them. The launch that binds a bundle port also owns that pair's mesh port. Explicit ports are used as given, and
+// local instances use any free port.
+
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { type BundleServer, type BundleServerInit, serveBundle } from '../../../bootstrap/bundle/server.ts';
+import type { CloudFinding } from '../../../bootstrap/cloud.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+
+export const MESH_PORT = 4001;
+export const BUNDLE_PORT = 4002;
+/** Maximum number of concurrent launches on one computer. */
+const PAIRS = 10;
+const PAIR = 2;
+const ANYWHERE = '0.0.0.0';
+
+export interface RequestedPorts {
+  /** Ports from the flags. Undefined selects a free one. */
+  readonly meshPort?: number;
+  readonly bundlePort?: number;
+  /** Whether the instances run on other computers. */
+  readonly isRemote: boolean;
+}
+
+export interface ServedProgram {
+  readonly server: BundleServer;
+  /** The port on which the mesh should listen. */
+  readonly meshPort: number;
+}
+
+const NO_PORTS = {
+  code: 'QUILT_BUNDLE_PORT',
+  message: `cloud instances must reach this machine, but no pair of ports from ${MESH_PORT} to ${MESH_PORT + PAIRS * PAIR - 1} is free`,
+  hint: 'stop the programs that use them, or choose and open other ports with --mesh-port and --bundle-port',
+} as const;
+
+/** Whether the port can be bound at this moment. */
+const isFree = (port: number, host: string): Promise<boolean> =>
+  new Promise((resolve) => {
+    const probe = createServer();
+    probe.once('error', () => resolve(false));
+    probe.listen(port, host, () => probe.close(() => resolve(true)));
+  });
+
+/** Returns distinct ports that are currently free, for committee instances on this computer. */
+export async function freeLoopbackPorts(count: number): Promise<number[]> {
+  const listen = (): Promise<Server> =>
+    new Promise((resolve, reject) => {
+      const probe = createServer().once('error', reject);
+      probe.listen(0, '127.0.0.1', () => resolve(probe));
+    });
+  const probes = await Promise.all(Array.from({ length: count }, listen));
+  const ports = probes.map((probe) => (probe.address() as AddressInfo).port);
+  await Promise.all(probes.map((probe) => new Promise((resolve) => probe.close(resolve))));
+  return ports;
+}
+
+/** Fails with QUILT_BUNDLE_PORT. */
+export async function serveProgram(bundle: Omit<BundleServerInit, 'port'>, requested: RequestedPorts): Promise<Result<ServedProgram>> {
+  const { meshPort, bundlePort, isRemote } = requested;
+  const pairs = isRemote ? Array.from({ length: PAIRS }, (_, index) => index * PAIR) : [0];
+  const isFixed = !isRemote || bundlePort !== undefined;
+  for (const next of pairs) {
+    const mesh = meshPort ?? (isRemote ? MESH_PORT + next : 0);
+    const port = bundlePort ?? (isRemote ? BUNDLE_PORT + next : 0);
+    const isNamed = meshPort !== undefined && bundlePort !== undefined;
+    if (mesh === port && port !== 0 && !isNamed) continue;
+    if (isRemote && meshPort === undefined && !(await isFree(mesh, bundle.host))) continue;
+    const served = await serveBundle({ ...bundle, port });
+    if (served.ok) return ok({ server: served.value, meshPort: mesh });
+    if (isFixed) return served;
+  }
+  return fail(NO_PORTS);
+}
+
+/** Returns the line that lists the ports to open, with the reason if they differ from the defaults. */
+export function portsLine(host: string, mesh: number, bundle: number, { meshPort, bundlePort }: Omit<RequestedPorts, 'isRemote'>): string {
+  const isNext = meshPort === undefined && bundlePort === undefined && mesh !== MESH_PORT;
+  const why = isNext ? `; ${MESH_PORT} or ${BUNDLE_PORT} is already in use` : '';
+  return `instances download the program from ${host}:${bundle} and join at ${host}:${mesh}: both must be open (TCP)${why}`;
+}
+
+/** Reports for `doctor` which ports a launch would use. It cannot detect a firewall between this computer and the instances. */
+export async function portsFinding(): Promise<CloudFinding> {
+  const name = 'local ports';
+  const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
+    all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
+  );
+  const isBehindNat = !addresses.some(isPublic);
+  for (let next = 0; next < PAIRS * PAIR; next += PAIR) {
+    const ports = [MESH_PORT + next, BUNDLE_PORT + next];
+    const free = await Promise.all(ports.map((port) => isFree(port, ANYWHERE)));
+    if (free.includes(false)) continue;
+    const taken = next === 0 ? '' : `${MESH_PORT} or ${BUNDLE_PORT} is already in use; `;
+    const advice = isBehindNat ? 'this computer has no public address, so a router must forward both' : 'the firewall must allow both';
+    return { name, isOk: true, detail: `${taken}instances reach --host on TCP ${ports.join(' and ')}, which are free: ${advice}` };
+  }
+  return { name, isOk: false, detail: NO_PORTS.message, remedy: NO_PORTS.hint };
+}
+
+/** Whether an IPv4 address is outside the private, carrier-grade NAT, link-local and loopback ranges (RFC 6890). */
+const isPublic = (address: string): boolean =>
+  !/^(0|10|127|169\.254|192\.168|172\.(1[6-9]|2\d|3[01])|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7]))\./.test(address);

@@ -1,0 +1,105 @@
+// The prices that commands use: the bundled tables, overlaid with the per-user cache that `quilt-swarm prices
+// --refresh` writes. The cache of release 0.1, .quilt/prices.json in the working folder, is also read where nothing
+// newer exists.
+//
+// Spot prices expire after a week, after which estimates use the on-demand price as an upper bound. Other prices are
+// stable for years and are kept until a build has newer ones.
+
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { z } from 'zod';
+import { bundledPriceTables, type PriceTable, publicPricesSchema, withPublicPrices } from '../../../bootstrap/prices/table.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { stateFolder } from '../state-folder.ts';
+
+const FOLDER_FILE = '.quilt/prices.json';
+/** Returns the user's cache file, or the working folder's if the user has no home folder. */
+function pricesFile(): string {
+  const state = stateFolder();
+  return state === null ? FOLDER_FILE : join(state, 'prices.json');
+}
+const SPOT_TTL_MS = 7 * 86_400_000;
+const LISTS_MAX = 100;
+
+const rowSchema = z.strictObject({
+  cloud: z.string(),
+  region: z.string(),
+  machineType: z.string(),
+  spotUsdPerHour: z.number().positive().max(100_000),
+  readWallMs: z.number().nonnegative(),
+});
+const listSchema = z.strictObject({ cloud: z.string(), region: z.string(), prices: publicPricesSchema });
+const fileSchema = z.strictObject({ spot: z.array(rowSchema).max(20_000), lists: z.array(listSchema).max(LISTS_MAX).default([]) });
+export type SpotRow = z.infer<typeof rowSchema>;
+/** A cached public price list of one region. */
+export type CachedPriceList = z.infer<typeof listSchema>;
+
+interface PriceCache {
+  readonly spot: readonly SpotRow[];
+  readonly lists: readonly CachedPriceList[];
+}
+
+/** An unreadable file is treated as empty, because it is only a cache. */
+function readCache(path: string): PriceCache {
+  try {
+    const { spot, lists } = fileSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return { spot: spot.filter(({ readWallMs }) => wallNowMs() - readWallMs < SPOT_TTL_MS), lists };
+  } catch {
+    return { spot: [], lists: [] };
+  }
+}
+
+/** Newer entries win. */
+function mergeCaches(...all: readonly PriceCache[]): PriceCache {
+  const regionKeyOf = ({ cloud, region }: CachedPriceList | SpotRow): string => `${cloud} ${region}`;
+  const spot = all.flatMap((each) => each.spot).sort((one, other) => one.readWallMs - other.readWallMs);
+  const lists = all.flatMap((each) => each.lists).sort((one, other) => (one.prices.asOf < other.prices.asOf ? -1 : 1));
+  return {
+    spot: [...new Map(spot.map((row) => [`${regionKeyOf(row)} ${row.machineType}`, row])).values()],
+    lists: [...new Map(lists.map((list) => [regionKeyOf(list), list])).values()],
+  };
+}
+
+export const readPriceCache = (paths: readonly string[] = [FOLDER_FILE, pricesFile()]): PriceCache => mergeCaches(...paths.map(readCache));
+
+function writeCache(path: string, cache: PriceCache): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.part`, `${JSON.stringify(cache, null, 1)}\n`);
+  renameSync(`${path}.part`, path);
+}
+
+/** Returns the cached spot prices that have not expired. */
+export const readSpotRows = (...paths: readonly string[]): readonly SpotRow[] =>
+  readPriceCache(paths.length === 0 ? undefined : paths).spot;
+
+/** Replaces the cached spot prices of the same instance types. */
+export function cacheSpotRows(rows: readonly SpotRow[], path = pricesFile()): void {
+  const key = ({ cloud, region, machineType }: SpotRow): string => `${cloud} ${region} ${machineType}`;
+  const cache = readCache(path);
+  const merged = new Map([...cache.spot, ...rows].map((row) => [key(row), row]));
+  writeCache(path, { ...cache, spot: [...merged.values()] });
+}
+
+/** Replaces the cached list of the same region. */
+export function cachePriceList(list: CachedPriceList, path = pricesFile()): void {
+  const cache = readCache(path);
+  const others = cache.lists.filter(({ cloud, region }) => cloud !== list.cloud || region !== list.region);
+  writeCache(path, { ...cache, lists: [...others.slice(1 - LISTS_MAX), list] });
+}
+
+export function currentPrices({ spot, lists }: Partial<PriceCache> = readPriceCache()): ReadonlyMap<string, PriceTable> {
+  const tables = new Map(bundledPriceTables());
+  for (const { cloud, region, prices } of lists ?? []) {
+    const table = tables.get(cloud);
+    if (table !== undefined) tables.set(cloud, withPublicPrices(table, region, prices));
+  }
+  for (const { cloud, region, machineType, spotUsdPerHour } of spot ?? []) {
+    const table = tables.get(cloud);
+    if (table === undefined) continue;
+    const machines = table.machines.map((machine) =>
+      machine.region === region && machine.machineType === machineType ? { ...machine, spotUsdPerHour } : machine,
+    );
+    tables.set(cloud, { ...table, machines });
+  }
+  return tables;
+}

@@ -1,0 +1,70 @@
+// `reap --watch`: a safety net for launches, meant for an always-on computer. Every few minutes it terminates expired
+// runs, and never unexpired ones. A failed scan is reported and the next one still runs. A slow teardown, such as a
+// security group that is still in use, does not block the others.
+
+import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
+import { classifyRun } from '../../../bootstrap/orphaned-runs.ts';
+import type { Problem } from '../../base/errors.ts';
+import { type CloudOpener, type OrphanCandidate, reapRun, scanForRuns } from './orphaned-runs.ts';
+import { endedEvent, problemEvent, type ReapEvent, scanEvents, skippedEvent } from './reap-events.ts';
+
+export interface ReapWatchOptions {
+  readonly places: readonly FleetRegion[];
+  readonly everyMs: number;
+  readonly journals: LaunchJournals;
+  readonly open: CloudOpener;
+  readonly wallNowMs: () => number;
+  /** Rejects when the signal aborts. */
+  readonly sleep: (ms: number, signal: AbortSignal) => Promise<void>;
+  readonly emit: (event: ReapEvent) => void;
+}
+
+/** Maximum number of concurrent teardowns, because of provider rate limits. The rest wait for the next scan. */
+const TEARDOWNS_MAX = 20;
+
+/** Runs until the signal aborts. */
+export async function watchRuns(init: ReapWatchOptions, signal: AbortSignal): Promise<void> {
+  const terminating = new Set<string>();
+  while (!signal.aborted) {
+    try {
+      await scanOnce(init, terminating);
+    } catch (error) {
+      init.emit(problemEvent(scanFailed((error as Error).message)));
+    }
+    try {
+      await init.sleep(init.everyMs, signal);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+}
+
+async function scanOnce({ places, journals, open, wallNowMs, emit }: ReapWatchOptions, terminating: Set<string>): Promise<void> {
+  const { runs, scanned, problems } = await scanForRuns(places, journals, open);
+  for (const problem of problems) emit(problemEvent(problem));
+  for (const event of scanned.flatMap(scanEvents)) emit(event);
+  const end = async (run: OrphanCandidate): Promise<void> => {
+    terminating.add(run.runId);
+    try {
+      const left = await reapRun(run, journals, open);
+      for (const problem of left) emit(problemEvent(problem));
+      if (left.length === 0) emit(endedEvent(run));
+    } catch (error) {
+      emit(problemEvent(scanFailed((error as Error).message)));
+    } finally {
+      terminating.delete(run.runId);
+    }
+  };
+  for (const run of runs) {
+    if (terminating.has(run.runId)) continue;
+    if (classifyRun(run, wallNowMs()) !== 'over') emit(skippedEvent(run, wallNowMs()));
+    else if (terminating.size < TEARDOWNS_MAX) void end(run);
+  }
+}
+
+const scanFailed = (reason: string): Problem => ({
+  code: 'QUILT_REAP_LOOK',
+  message: `the scan failed: ${reason}`,
+  hint: 'it is retried at the next interval',
+});

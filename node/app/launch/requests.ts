@@ -1,0 +1,147 @@
+// Builds the provider requests of a launch: each instance's boot script, addresses and price. No provider is contacted
+// here; launch.ts and committee.ts submit the requests.
+
+import type { BundlePaths } from '../../../bootstrap/bundle/server.ts';
+import type { CloudLaunchRequest, CloudType } from '../../../bootstrap/cloud.ts';
+import { type BootInit, bootScript, type CommonBoot, type DownloadBoot, renderUserData } from '../../../bootstrap/cloud-init.ts';
+import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
+import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { OpenClouds } from './clouds.ts';
+import { priceFlags } from './cost.ts';
+import { hasRemoteInstances, mayBeSpot } from './layout.ts';
+import { BUNDLE_PORT, MESH_PORT } from './ports.ts';
+
+export interface LaunchRequestFlags {
+  readonly meshPort: number;
+  readonly image?: string;
+  readonly reserveAddresses?: boolean;
+}
+
+export const NO_HOST: Problem = {
+  code: 'QUILT_LAUNCH_HOST',
+  message: 'cloud instances need an address at which they can reach this machine',
+  hint: `set --host to its public address or name, and open TCP ports ${MESH_PORT} and ${BUNDLE_PORT}. With --committee 1, 3 or 5, neither is needed`,
+};
+
+/** Nodes on a single computer need not be reachable from outside. */
+export const LOOPBACK = '127.0.0.1';
+
+export interface LaunchRequestInit {
+  readonly runId: string;
+  readonly userData: string;
+  readonly lifeMs: number;
+  readonly flags: LaunchRequestFlags;
+}
+
+/** `name` distinguishes the requests of a run at one provider. */
+export function toCloudLaunchRequest(
+  request: InstanceRequest,
+  name: number | string,
+  { runId, userData, lifeMs, flags }: LaunchRequestInit,
+): CloudLaunchRequest {
+  const { cloud, region, zones, machineTypes, count, markets, dataGB } = request;
+  return {
+    runId,
+    orderId: `${cloud}-${name}`,
+    expiresWallMs: wallNowMs() + lifeMs,
+    region,
+    zones,
+    machineTypes,
+    count,
+    markets,
+    image: flags.image ?? null,
+    userData,
+    address: flags.reserveAddresses ? 'reserved' : 'ephemeral',
+    meshPort: flags.meshPort,
+    wallMsMax: lifeMs,
+    ...(dataGB === undefined ? {} : { dataGB }),
+  };
+}
+
+/** Values that all launch requests of a run share. */
+export interface LaunchRequestContext {
+  readonly clouds: Pick<OpenClouds, 'typeOf'>;
+  readonly runId: string;
+  readonly flags: LaunchRequestFlags;
+  readonly lifeMs: number;
+  /** Hash of the bundle. */
+  readonly sha256: string;
+  /** Extra `join` arguments for all instances. */
+  readonly extraJoinArgs: readonly string[];
+}
+
+/** `listen` is the node's listen multiaddr, or null to leave it to the provider and to `join`. */
+export function commonBoot(context: LaunchRequestContext, request: InstanceRequest, listen: string | null): CommonBoot {
+  const { clouds, flags, lifeMs, sha256, extraJoinArgs } = context;
+  const { cloud, region, machineTypes, isSeed } = request;
+  const type = clouds.typeOf(cloud);
+  const isSpot = mayBeSpot(request) && type.markets.includes('spot');
+  return {
+    bundleSha256: sha256,
+    killAfterS: Math.ceil(lifeMs / 1000),
+    isDeletedByProvider: type.selfTermination === 'max-run-duration',
+    labels: { vendor: cloud, region },
+    joinFlags: [
+      ...type.joinFlags(machineTypes[0] as string),
+      ...(listen === null ? [] : ['--listen', listen]),
+      ...priceFlags(request, flags.reserveAddresses === true, wallNowMs()),
+      ...(isSeed ? ['--as-seed'] : []),
+      // A provider can reclaim many spot instances at once, and a majority of the voters with them.
+      ...((isSpot && !isSeed) || request.isSpare ? ['--spare'] : []),
+      ...(isSpot && type.hasInterruptionNotice === true ? ['--watch-notice', cloud] : []),
+      ...extraJoinArgs,
+    ],
+    folder: type.boot === 'script' ? 'machine' : BOOT_FOLDER,
+  };
+}
+
+export const userDataOf = (type: CloudType, boot: BootInit): Result<string> =>
+  type.boot === 'script' ? ok(bootScript(boot)) : renderUserData(boot, type.userDataBytesMax);
+
+export interface FleetPartsInit extends LaunchRequestContext {
+  readonly requests: readonly InstanceRequest[];
+  readonly ticket: string;
+  readonly paths: BundlePaths;
+  /** Returns the bundle servers, as http://HOST:PORT. The first is the tracker for the request's instances. */
+  readonly originsOf: (request: InstanceRequest) => readonly string[];
+}
+
+/** Returns one fleet part per request. */
+export function fleetPartsOf(init: FleetPartsInit): Result<FleetPart[]> {
+  const { clouds, requests, runId, flags, lifeMs } = init;
+  const parts: FleetPart[] = [];
+  const problems: Problem[] = [];
+  for (const [index, request] of requests.entries()) {
+    const userData = userDataOf(clouds.typeOf(request.cloud), downloadBoot(init, request));
+    if (userData.ok)
+      parts.push({
+        cloud: request.cloud,
+        request: toCloudLaunchRequest(request, index, { runId, userData: userData.value, lifeMs, flags }),
+      });
+    else problems.push(...userData.problems);
+  }
+  return problems.length === 0 ? ok(parts) : fail(...problems);
+}
+
+function downloadBoot(init: FleetPartsInit, request: InstanceRequest): DownloadBoot {
+  const { clouds, requests, flags, ticket, paths, originsOf } = init;
+  const { meshPort } = flags;
+  const origins = originsOf(request);
+  const { path, ...hashes } = paths.spread;
+  const trackerUrl = `${origins[0]}${path}`;
+  // The provider's firewall opens the mesh port. Without one, nodes only dial out and are reached through the seeds.
+  const isReachable = clouds.typeOf(request.cloud).boot === 'cloud-init' && meshPort > 0;
+  // The bundle is served on the mesh port until the node listens there. Instances that share this computer use any free
+  // port.
+  const localListen = hasRemoteInstances(requests) ? null : `${LOOPBACK}:0`;
+  return {
+    ...commonBoot(init, request, isReachable ? `/ip4/0.0.0.0/tcp/${meshPort}` : null),
+    ticket,
+    bundleUrls: origins.map((origin) => `${origin}${paths.path}`),
+    spread: { url: trackerUrl, ...hashes, listen: isReachable ? `0.0.0.0:${meshPort}` : localListen },
+    ...(isReachable ? { announce: { url: `${trackerUrl}/address`, port: meshPort } } : {}),
+  };
+}

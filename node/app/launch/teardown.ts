@@ -1,0 +1,106 @@
+// The launcher's side of the teardown (bootstrap/fleet-teardown.ts). After a run, instances get some time to upload
+// their artifacts and shut down on their own. "Stop now" skips that wait, because a canceled CI job is killed seconds
+// later and whatever remains is billed. An unresponsive provider is retried until the user gives up, who is then told
+// what may remain.
+
+import type { PendingLaunch } from '../../../bootstrap/fleet.ts';
+import { awaitSelfTermination, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { err } from '../../adapters/terminal.ts';
+import type { ExitName, Problem } from '../../base/errors.ts';
+
+/** Polls are two seconds apart. Nodes leave within seconds, and their instances take a few more to be listed as terminated. */
+const LEAVE_POLLS_MAX = 15;
+/** Time limit for all polls, so that an unresponsive provider does not delay the teardown at another. */
+const LEAVE_MS_MAX = 30_000;
+/** Minimum wait even on an immediate exit, so that the providers receive the termination requests. They respond within a second or two. */
+const REQUEST_GRACE_MS = 5_000;
+
+/** Time for canceled launch requests to report what they created. After that, their instances are looked up in the providers' lists. */
+const CANCEL_MS_MAX = 15_000;
+
+export interface TeardownWait {
+  /** Marks the start of the teardown. */
+  begin(): void;
+  /** Marks that the user no longer wants to wait. */
+  giveUp(): void;
+  /** Resolves after both, once the providers have had a moment to receive the requests. */
+  readonly expired: Promise<void>;
+}
+
+export function createTeardownWait(sleep: FleetComponents['sleep']): TeardownWait {
+  const requested = Promise.withResolvers<void>();
+  const lost = Promise.withResolvers<void>();
+  let hasBegun = false;
+  return {
+    begin() {
+      if (!hasBegun) void sleep(REQUEST_GRACE_MS).then(requested.resolve);
+      hasBegun = true;
+    },
+    giveUp: () => lost.resolve(),
+    expired: Promise.all([requested.promise, lost.promise]).then(() => {}),
+  };
+}
+
+export interface LaunchTeardown {
+  /** Terminates the instances immediately, even if `end` is still waiting for them to shut down. */
+  terminateNow(): void;
+  /** Stops waiting, so that `end` returns within seconds. */
+  giveUp(): void;
+  /** Runs the teardown. Returns a problem for whatever may remain. */
+  end(awaitShutdown: boolean): Promise<readonly Problem[]>;
+}
+
+export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord, open?: PendingLaunch): LaunchTeardown {
+  const teardownWait = createTeardownWait(fleet.sleep);
+  const hurried = Promise.withResolvers<void>();
+  let ending: Promise<readonly Problem[]> | null = null;
+  const endAll = async (): Promise<readonly Problem[]> => {
+    open?.cancel();
+    const answered = open && (await Promise.race([open.completed, fleet.sleep(CANCEL_MS_MAX)]));
+    return terminateFleet(fleet, answered ? answered.record : record);
+  };
+  const now = (): Promise<readonly Problem[]> => {
+    hurried.resolve();
+    teardownWait.begin();
+    ending ??= endAll().catch((error: Error) => [...unconfirmedTeardown(record), providerBug(error)]);
+    return ending;
+  };
+  return {
+    terminateNow: () => void now(),
+    giveUp: teardownWait.giveUp,
+    async end(awaitShutdown) {
+      open?.cancel();
+      if (awaitShutdown && ending === null) {
+        const haveLeft = awaitSelfTermination(fleet, record, LEAVE_POLLS_MAX).catch(() => false);
+        await Promise.race([haveLeft, fleet.sleep(LEAVE_MS_MAX), hurried.promise]);
+      }
+      return Promise.race([now(), teardownWait.expired.then(() => unconfirmedTeardown(record))]);
+    },
+  };
+}
+
+/** A handler for unexpected errors, which must not leave instances running. */
+export const terminateAndRethrow =
+  (teardown: LaunchTeardown) =>
+  async (error: unknown): Promise<never> => {
+    for (const { message, hint } of await teardown.end(false)) err(hint === undefined ? message : `${message}; ${hint}`);
+    throw error;
+  };
+
+/**
+ * A passing run exits as a failed teardown if billed resources may remain, so that callers who only read the exit code
+ * notice. A failed run keeps its code.
+ */
+export const exitAfterTeardown = (exit: ExitName, left: readonly Problem[]): ExitName =>
+  left.length > 0 && exit === 'pass' ? 'teardownFailed' : exit;
+
+/** The problem to report when the providers' responses were not awaited. */
+export const unconfirmedTeardown = ({ runId, places }: FleetRecord): Problem[] => [
+  {
+    code: 'QUILT_FLEET_LEFT',
+    message: `instances or addresses of run ${runId} may remain: did not wait for ${places.map(({ cloud, region }) => `${cloud} ${region}`).join(', ')}`,
+    hint: `run quilt-swarm reap ${runId}, or delete them in the provider's console`,
+  },
+];
+const providerBug = ({ message }: Error): Problem => ({ code: 'QUILT_CLOUD_BROKE', message, hint: 'this is a bug in the provider module' });

@@ -1,0 +1,59 @@
+// Types for the flags of `launch` and for its state before it creates anything.
+
+import type { ExitName } from '../../base/errors.ts';
+import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
+import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
+import type { OpenClouds } from './clouds.ts';
+import type { DriveRunOptions } from '../run/drive-run.ts';
+import type { OpenConsole } from '../options/console-flags.ts';
+import type { Extras } from '../options/extras.ts';
+import type { GateFlags, RunGate } from '../history/gate-flags.ts';
+import type { LaunchCost, LaunchedPlan } from './cost.ts';
+import type { LaunchHost } from './host.ts';
+import type { LaunchLayout } from './layout.ts';
+import type { InstanceFlags } from './instance-mix.ts';
+import type { PreparedRun } from '../run/prepare-run.ts';
+import type { RunFlags } from '../options/run-flags.ts';
+import type { SwarmFlags } from '../options/swarm-options.ts';
+
+export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, SwarmFlags {
+  readonly host?: LaunchHost;
+  readonly meshPort?: number;
+  readonly bundlePort?: number;
+  readonly image?: string;
+  readonly committee?: number;
+  readonly seedOn: readonly string[];
+  readonly joinWithin: number;
+  readonly maxCost?: number;
+  readonly yes?: boolean;
+  readonly runFolder: string;
+}
+
+export interface LaunchFlags extends RawLaunchFlags {
+  readonly meshPort: number;
+}
+
+/** A run whose load this process controls, as a search does. The seed then coordinates for the whole run. */
+export interface ControlledRun {
+  readonly prepared: PreparedRun;
+  /** The highest load that the run may reach, for which the cost is confirmed. */
+  readonly peak: LaunchedPlan;
+  readonly drive: (init: DriveRunOptions) => Promise<ExitName>;
+}
+
+export interface LaunchContext extends LaunchLayout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
+  readonly runId: string;
+  readonly prepared: PreparedRun;
+  readonly clouds: OpenClouds;
+  readonly flags: LaunchFlags;
+  /** The flags as they were typed, before defaults for the ports were filled in. */
+  readonly rawFlags: RawLaunchFlags;
+  readonly runFolder: string;
+  readonly runtimePath: string;
+  readonly extras: Extras;
+  readonly gate: RunGate;
+  readonly openConsole: OpenConsole;
+  readonly controlled: ControlledRun | undefined;
+  readonly artifacts: ArtifactsOptions | undefined;
+  readonly outputs: OutputsOptions | undefined;
+}

@@ -1,0 +1,44 @@
+// Collects the events of `run --once` and prints them in order. Printing waits for the next turn of the event loop, so a
+// captured secret is known before the response that contains it is printed.
+
+import type { Clock } from '../../base/clock.ts';
+import type { OnceEvent, PrintedEvent } from './events.ts';
+import type { Masker } from './masking.ts';
+import { roundMs, sanitize } from './sanitize.ts';
+
+export interface EventLog {
+  readonly add: (group: string | null, event: OnceEvent) => void;
+  /** Prints the events that are waiting. */
+  readonly flush: () => void;
+}
+
+/** A target that floods its endpoint must not fill a CI log. Events beyond the limit still count toward the result. */
+const EVENTS_PER_GROUP_MAX = 2000;
+
+export function createEventLog(clock: Clock, masker: Masker, print: (event: PrintedEvent) => void): EventLog {
+  const startMs = clock.nowMs();
+  const counts = new Map<string | null, number>();
+  const waiting: { readonly atMs: number; readonly group: string | null; readonly event: OnceEvent }[] = [];
+  const flush = (): void => {
+    for (const { atMs, group, event } of waiting.splice(0)) print({ atMs, group, ...sanitize(event, masker) });
+  };
+  const enqueue = (group: string | null, event: OnceEvent): void => {
+    const nowMs = clock.nowMs();
+    if (waiting.push({ atMs: roundMs(nowMs - startMs), group, event }) === 1) clock.at(nowMs, flush);
+  };
+  return {
+    add(group, event) {
+      if (event.kind === 'result' || event.kind === 'verdict' || event.kind === 'endpoint') return enqueue(group, event);
+      if (event.kind === 'capture' && event.found !== null) masker.learn(`${event.name} ${event.source}`, event.found);
+      if (event.kind === 'message' && event.direction === 'sent' && event.protocol === 'http') masker.learnRequest(event);
+      const count = (counts.get(group) ?? 0) + 1;
+      counts.set(group, count);
+      if (count === EVENTS_PER_GROUP_MAX + 1)
+        enqueue(group, { kind: 'note', text: `Only the first ${EVENTS_PER_GROUP_MAX} events of this group are printed.` });
+      if (count > EVENTS_PER_GROUP_MAX) return;
+      // Clients reuse their buffers.
+      enqueue(group, event.kind === 'message' && event.body instanceof Uint8Array ? { ...event, body: Buffer.from(event.body) } : event);
+    },
+    flush,
+  };
+}

@@ -1,0 +1,143 @@
+// Executes a scenario once in this process, with the worker's code for setup, meetings and endpoints. It needs none of
+// the worker's claims, leases and reporting, because there is no swarm.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { wallNowMs } from '../../adapters/clock.ts';
+import { assert } from '../../base/assert.ts';
+import type { ExitName } from '../../base/errors.ts';
+import type { EndpointType } from '../../api/endpoint.ts';
+import { dataRowOf, meetingOf } from '../../plan/plan.ts';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { valuesFor } from '../../plan/substitute.ts';
+import { createStatistics } from '../../stats/stats.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { closeParts } from '../../runtime/worker/group.ts';
+import type { ToWorker } from '../../runtime/worker/protocol.ts';
+import { setUpWorker, type WorkerSetup } from '../../runtime/worker/setup.ts';
+import type { Timers } from '../../runtime/worker/timers.ts';
+import type { EventLog } from './event-log.ts';
+import { GroupRun } from './group-run.ts';
+import type { Masker } from './masking.ts';
+import { createSingleMeeting, type SingleMeeting } from './meeting.ts';
+import { runSchedule } from './schedule.ts';
+
+export interface OnceExecutionOptions {
+  readonly setup: Extract<ToWorker, { type: 'setup' }>;
+  readonly timers: Timers;
+  readonly log: EventLog;
+  readonly masker: Masker;
+  readonly stayMs: number;
+  readonly limitMs: number;
+  readonly interruption: AbortSignal;
+}
+
+export interface OnceOutcome {
+  readonly exit: ExitName;
+  readonly text: string;
+}
+
+/** Some types check their sessions when they are flushed, which a worker does once per second. */
+const FLUSH_MS = 1000;
+/** A scenario's `gracefulStop` is sized for the full load, and can be minutes. */
+const GRACE_MS = 5000;
+
+export async function executeOnce(init: OnceExecutionOptions): Promise<OnceOutcome> {
+  const { setup, timers, log, interruption } = init;
+  const runs = new Map<string, GroupRun>();
+  const statistics = createStatistics();
+  const types = new Map([...(await loadEndpointTypes())].map(([name, type]) => [name, typeForOnce(type, runs, init)]));
+  const health = { taint: () => {}, socketDrops: () => {} };
+  const ready = await setUpWorker(setup, { types, statistics, clock: timers, wallNowMs, health, onGeneratorFault: () => {} });
+  if (!ready.ok) return { exit: 'setupFailed', text: `Setup failed: ${ready.problems.map(({ message }) => message).join('; ')}` };
+  const { scenario, groups, admitTarget } = ready.value;
+  const parts = groups.flatMap((group) => group.parts);
+  const readFile = (path: string): Buffer => readFileSync(join(setup.scenarioFolder, path));
+  const meeting = createSingleMeeting({ scenario, clock: timers, admitTarget, readFile }, log);
+  const flush = (): void => {
+    for (const { factory } of parts) factory.flush?.();
+    nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
+  };
+  let nextFlush = timers.at(timers.nowMs() + FLUSH_MS, flush);
+
+  let provisionFailure: string | null = null;
+  let isTornDown = true;
+  try {
+    if (!interruption.aborted && scenario.groups.some((group) => meetingOf(scenario, group, 0) >= 0))
+      provisionFailure = await meeting.provision();
+    if (provisionFailure === null && !interruption.aborted) await runEndpoints([...runs.values()], ready.value, meeting, init);
+  } finally {
+    timers.cancel(nextFlush);
+    isTornDown = await meeting.tearDown();
+    await closeParts(parts);
+  }
+
+  const { series } = statistics.snapshot();
+  let failed = 0;
+  for (const run of runs.values()) {
+    const result = run.result(series);
+    if (result.outcome === 'failed') failed++;
+    log.add(run.name, result);
+  }
+  if (!isTornDown) return { exit: 'teardownFailed', text: 'Teardown failed, so the meeting may still exist on the target.' };
+  if (interruption.aborted) return { exit: 'stoppedByOperator', text: 'The run was interrupted.' };
+  if (provisionFailure !== null) return { exit: 'setupFailed', text: `Provisioning failed: ${provisionFailure}` };
+  const ofAll = `of ${runs.size} ${runs.size === 1 ? 'group' : 'groups'}`;
+  return failed > 0
+    ? { exit: 'thresholdFailed', text: `${failed} ${ofAll} failed.` }
+    : { exit: 'pass', text: `${runs.size} ${ofAll} passed.` };
+}
+
+/** Gives each group of this type its options for a single pass and its trace function, and adds it to `runs`. */
+function typeForOnce(type: EndpointType, runs: Map<string, GroupRun>, { log, stayMs }: OnceExecutionOptions): EndpointType {
+  return {
+    ...type,
+    prepare(context) {
+      const { group, options } = context;
+      // A group with impairments is prepared once for each network.
+      const run =
+        runs.get(group) ?? new GroupRun(group, type, type.once?.(options, stayMs) ?? { options }, (event) => log.add(group, event));
+      runs.set(group, run);
+      return type.prepare({ ...context, options: run.plan.options, trace: run.trace });
+    },
+  };
+}
+
+function runEndpoints(
+  runs: readonly GroupRun[],
+  { scenario, groups }: WorkerSetup,
+  meeting: SingleMeeting,
+  init: OnceExecutionOptions,
+): Promise<void> {
+  const { timers, masker, stayMs, limitMs, interruption } = init;
+  const runStartMs = timers.nowMs();
+  const start = (run: GroupRun): void => {
+    const groupIndex = groups.findIndex(({ name }) => name === run.name);
+    const group = groups[groupIndex];
+    assert(group !== undefined, 'every run belongs to a prepared group');
+    // The schedule ends every endpoint before this planned stop.
+    const session = firstSession(scenario, groupIndex, limitMs + 2 * GRACE_MS);
+    const values = valuesFor(session, scenario, session.meetingIndex < 0 ? null : meeting.facts());
+    for (const [name, value] of Object.entries(values)) if (name.startsWith('data.')) masker.learn(name, value);
+    const share = { stripe: 0, stripes: 1, endpointsMax: 1 };
+    run.start({ group, timers, share, seed: scenario.seed, runStartMs, impairmentsOf: () => [], valuesOf: () => values }, session);
+  };
+  const interrupted = new Promise<void>((resolve) => interruption.addEventListener('abort', () => resolve()));
+  return runSchedule({ clock: timers, runs, start, stayMs, limitMs, graceMs: GRACE_MS, interrupted });
+}
+
+/** The first endpoint of every group is in the first meeting, so the endpoints of different groups meet. */
+function firstSession(scenario: ValidScenario, groupIndex: number, stopMs: number): PlannedSession {
+  const group = scenario.groups[groupIndex];
+  assert(group !== undefined, 'the group is part of the scenario');
+  return {
+    groupIndex,
+    endpointIndex: 0,
+    sessionIndex: 0,
+    meetingIndex: meetingOf(scenario, group, 0),
+    dataRow: dataRowOf(group, 0),
+    startMs: 0,
+    stopMs,
+  };
+}

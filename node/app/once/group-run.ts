@@ -1,0 +1,117 @@
+// Runs the one endpoint of a group in `run --once`, and decides from what the endpoint reports whether it succeeded.
+
+import type { TraceEvent } from '../../base/trace.ts';
+import type { EndpointType, OncePlan } from '../../api/endpoint.ts';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { Series } from '../../stats/stats-types.ts';
+import type { WorkerGroup } from '../../runtime/worker/group.ts';
+import { type RunningSession, type SessionScope, startSession } from '../../runtime/worker/endpoint-session.ts';
+import type { GroupResult, OnceEvent } from './events.ts';
+
+export class GroupRun {
+  readonly name: string;
+  readonly plan: OncePlan<unknown>;
+  readonly #type: string;
+  readonly #report: (event: OnceEvent) => void;
+  readonly #settled = Promise.withResolvers<void>();
+  readonly #ended = Promise.withResolvers<void>();
+  readonly #counts = { sent: 0, received: 0, checksPassed: 0, checksFailed: 0, errors: 0 };
+  #group: WorkerGroup | null = null;
+  /** Null before the start and after the end. */
+  #running: RunningSession | null = null;
+  #isLeaving = false;
+  #hasJoined = false;
+  #firstFailure: string | null = null;
+
+  constructor(name: string, type: EndpointType, plan: OncePlan<unknown>, report: (event: OnceEvent) => void) {
+    this.name = name;
+    this.plan = plan;
+    this.#type = type.type;
+    this.#report = report;
+  }
+
+  /** Resolves when the endpoint has joined, reported an error or ended. */
+  get settled(): Promise<void> {
+    return this.#settled.promise;
+  }
+
+  get hasJoined(): boolean {
+    return this.#hasJoined;
+  }
+
+  get ended(): Promise<void> {
+    return this.#ended.promise;
+  }
+
+  readonly trace = (event: TraceEvent): void => {
+    if (event.kind === 'message') this.#counts[event.direction]++;
+    if (event.kind === 'check') this.#counts[event.passed ? 'checksPassed' : 'checksFailed']++;
+    if (event.kind === 'check' && !event.passed) this.#firstFailure ??= `check failed: ${event.name}`;
+    this.#report(event);
+  };
+
+  start(scope: SessionScope, life: PlannedSession): void {
+    this.#group = scope.group;
+    this.#report({ kind: 'endpoint', state: 'started' });
+    this.#running = startSession({ ...scope, group: this.#observed(scope.group) }, life, scope.timers.nowMs(), () => {
+      this.#running = null;
+      this.#report({ kind: 'endpoint', state: 'ended' });
+      this.#settled.resolve();
+      this.#ended.resolve();
+    });
+  }
+
+  /** Resolves when the endpoint has ended. `failure` makes an endpoint that is still running fail with that reason. */
+  async leave(failure: string | null, graceMs: number): Promise<void> {
+    if (this.#running === null) return;
+    if (!this.#isLeaving) {
+      this.#isLeaving = true;
+      this.#firstFailure ??= failure;
+      this.#report({ kind: 'endpoint', state: 'leaving' });
+      this.#running.leave('leave', graceMs);
+    }
+    await this.ended;
+  }
+
+  /** `series` holds the metrics of the whole run. */
+  result(series: readonly Series[]): GroupResult {
+    const reason = this.#failure(series);
+    return { kind: 'result', type: this.#type, outcome: reason === null ? 'passed' : 'failed', reason, ...this.#counts };
+  }
+
+  #failure(series: readonly Series[]): string | null {
+    const { notJoined = 'the endpoint did not join', requires } = this.plan;
+    if (this.#group === null) return 'the endpoint was not started';
+    if (this.#firstFailure !== null) return this.#firstFailure;
+    if (!this.#hasJoined) return notJoined;
+    if (this.#group.load.failed > 0) return 'the target disconnected the endpoint';
+    if (requires === undefined) return null;
+    const own = series.filter(({ metric, tags }) => metric === requires.metric && tags.group === this.name);
+    return own.some(({ data }) => (data.kind === 'rate' ? data.pass > 0 : data.kind === 'trend' && data.count > 0))
+      ? null
+      : requires.problem;
+  }
+
+  /** The worker counts the errors and the join of an endpoint in its group. This copy reports them as events instead. */
+  #observed(group: WorkerGroup): WorkerGroup {
+    const onError =
+      (side: 'target' | 'generator') =>
+      (cause: string, text: string): void => {
+        this.#counts.errors++;
+        this.#firstFailure ??= `${cause}: ${text}`;
+        this.#report({ kind: 'error', side, cause, text });
+        this.#settled.resolve();
+      };
+    const onJoined = (): void => {
+      this.#hasJoined = true;
+      this.#report({ kind: 'endpoint', state: 'joined' });
+      this.#settled.resolve();
+    };
+    return {
+      ...group,
+      targetFault: onError('target'),
+      generatorFault: onError('generator'),
+      partOf: (index) => ({ ...group.partOf(index), joinDuration: { record: onJoined } }),
+    };
+  }
+}

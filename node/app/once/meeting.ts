@@ -1,0 +1,57 @@
+// Provisions and tears down the one meeting that `run --once` needs, through the worker's meeting code.
+
+import type { Trace } from '../../base/trace.ts';
+import type { MeetingFacts } from '../../plan/plan-types.ts';
+import { createMeetingRegistry, type MeetingRegistryInit } from '../../runtime/worker/meeting-registry.ts';
+import type { FromWorker } from '../../runtime/worker/protocol.ts';
+import type { EventLog } from './event-log.ts';
+
+export interface SingleMeeting {
+  /** Resolves with the reason for a failure, or with null. */
+  readonly provision: () => Promise<string | null>;
+  /** Null unless the meeting was provisioned. */
+  readonly facts: () => MeetingFacts | null;
+  /** Also releases the connections. Resolves with false if the meeting could not be removed. */
+  readonly tearDown: () => Promise<boolean>;
+}
+
+/** These take the place of a group name in events. A group name cannot contain parentheses. */
+export const PROVISION = '(provision)';
+const TEARDOWN = '(teardown)';
+
+const SUCCESS_STATUS = /^HTTP\/\S+ 2\d\d/;
+const NOT_TORN_DOWN = 'The target accepted the request, so the meeting may exist there; it was not torn down.';
+
+export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'trace'>, log: EventLog): SingleMeeting {
+  let phase = PROVISION;
+  const provisioned = Promise.withResolvers<string | null>();
+  const tornDown = Promise.withResolvers<boolean>();
+  let wasAccepted = false;
+  const send = (message: FromWorker): void => {
+    if (message.type === 'provisioned') provisioned.resolve(null);
+    if (message.type === 'provision-failed') provisioned.resolve(wasAccepted ? `${message.message}. ${NOT_TORN_DOWN}` : message.message);
+    if (message.type === 'torn-down') tornDown.resolve(message.failures === 0);
+    if (message.type === 'note') log.add(phase, { kind: 'note', text: message.message });
+  };
+  const trace: Trace = (event) => {
+    wasAccepted ||= event.kind === 'message' && event.direction === 'received' && SUCCESS_STATUS.test(event.summary);
+    log.add(phase, event);
+  };
+  const desk = createMeetingRegistry({ ...init, send, trace });
+  return {
+    provision() {
+      desk.provision('once', [0]);
+      return provisioned.promise;
+    },
+    facts: () => desk.factsOf(0),
+    async tearDown() {
+      phase = TEARDOWN;
+      const facts = desk.factsOf(0);
+      if (facts === null) tornDown.resolve(true);
+      else desk.teardown('once', [facts]);
+      const isRemoved = await tornDown.promise;
+      await desk.close();
+      return isRemoved;
+    },
+  };
+}

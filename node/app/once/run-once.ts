@@ -1,0 +1,108 @@
+// Implements `run --once`: validates and unpacks the scenario as a load run does, executes it in this process, and
+// prints every event. It writes no run folder. The manual describes it under "Debug a scenario".
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { isAddress } from '../../scenario/quick.ts';
+import { createStyle } from '../../results/render/terminal/style.ts';
+import { monotonicNowMs } from '../../adapters/clock.ts';
+import { isColorDisabled } from '../../adapters/environment.ts';
+import { isTty, out } from '../../adapters/terminal.ts';
+import { EXIT } from '../../base/errors.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { decodeBundle, unpackBundle } from '../../runtime/bundle.ts';
+import { linkExtras } from '../../runtime/load-run.ts';
+import { createTimers } from '../../runtime/worker/timers.ts';
+import type { Extras } from '../options/extras.ts';
+import { finish, finishWithProblems } from '../finish.ts';
+import { prepareRun } from '../run/prepare-run.ts';
+import type { RunFlags } from '../options/run-flags.ts';
+import { onSignals } from '../signals.ts';
+import { createEventLog, type EventLog } from './event-log.ts';
+import type { PrintedEvent } from './events.ts';
+import type { OnceFlags } from './flags.ts';
+import { createMasker, NO_MASKING } from './masking.ts';
+import { PROVISION } from './meeting.ts';
+import { executeOnce, type OnceOutcome } from './execute.ts';
+import { createRenderer } from './render.ts';
+
+/** Time that an endpoint without a natural end stays, unless --for is given. */
+const STAY_MS_DEFAULT = 3000;
+/** Time that the endpoints may take in addition to the stay, unless --max-run-time is given. */
+const LIMIT_MS_DEFAULT = 120_000;
+
+export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {
+  const prepared = await prepareRun(file, { variable: flags.variable, tag: {} }, extras);
+  if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const bundle = decodeBundle(prepared.value.takeBundle());
+  if (!bundle.ok) return finishWithProblems(bundle.problems);
+  const { scenario } = prepared.value;
+  const { scenarioText, scenarioFile, variables } = bundle.value;
+
+  const masker = flags.showSecrets === true ? NO_MASKING : createMasker();
+  for (const [name, value] of Object.entries(scenario.variables)) masker.learn(name, value);
+  let hasCrashed = false;
+  const onFault = (error: unknown): void => {
+    hasCrashed = true;
+    log.add(null, { kind: 'error', side: 'generator', cause: 'contract-broken', text: (error as Error)?.stack ?? String(error) });
+  };
+  const timers = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault });
+  const log = createEventLog(timers, masker, printerFor(scenario, flags));
+  // An exception in endpoint code must not prevent the teardown.
+  process.on('uncaughtException', onFault).on('unhandledRejection', onFault);
+  const { interruption, abandoned } = watchSignals(log);
+  for (const text of notesOn(scenario, file, flags)) log.add(null, { kind: 'note', text });
+
+  const workFolder = mkdtempSync(join(tmpdir(), 'quilt-once-'));
+  try {
+    const scenarioFolder = unpackBundle(bundle.value, 'scenario', workFolder);
+    if (extras.folder !== null) linkExtras(extras.folder, scenarioFolder);
+    const targets = targetsOf(scenario);
+    const setup = { type: 'setup', scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder, workerIndex: 0 } as const;
+    const stayMs = flags.for ?? STAY_MS_DEFAULT;
+    const limitMs = flags.maxWall ?? stayMs + LIMIT_MS_DEFAULT;
+    const outcome = await Promise.race([executeOnce({ setup, timers, log, masker, stayMs, limitMs, interruption }), abandoned]);
+    const { exit, text }: OnceOutcome =
+      hasCrashed && outcome.exit === 'pass' ? { exit: 'thresholdFailed', text: 'An endpoint crashed.' } : outcome;
+    log.add(null, { kind: 'verdict', passed: exit === 'pass', exitCode: EXIT[exit], text });
+    finish(exit);
+  } finally {
+    log.flush();
+    timers.close();
+    rmSync(workFolder, { recursive: true, force: true });
+  }
+}
+
+function printerFor({ groups, meetings }: ValidScenario, { json, color }: RunFlags): (event: PrintedEvent) => void {
+  if (json === true) return (event) => out(JSON.stringify(event));
+  const groupWidth = Math.max(meetings === null ? 0 : PROVISION.length, ...groups.map(({ name }) => name.length));
+  const render = createRenderer(createStyle(color && isTty() && !isColorDisabled()), groupWidth);
+  return (event) => out(render(event).join('\n'));
+}
+
+function notesOn({ name, thresholds, timetable }: ValidScenario, file: string, { showSecrets }: OnceFlags): string[] {
+  return [
+    `Running one endpoint of each group of ${name} once. Load profiles and think times are skipped.`,
+    ...(thresholds.length > 0 && !isAddress(file) ? ['The thresholds of this scenario are not evaluated with --once.'] : []),
+    ...((timetable?.faults.length ?? 0) > 0 ? ['The faults of this scenario are not injected with --once.'] : []),
+    ...(showSecrets === true ? [] : ['Credentials are masked as ***. Use --show-secrets to print them.']),
+  ];
+}
+
+/** The first signal stops the run gracefully, with the teardown. The second abandons it. */
+function watchSignals(log: EventLog): { readonly interruption: AbortSignal; readonly abandoned: Promise<OnceOutcome> } {
+  const controller = new AbortController();
+  const abandoned = Promise.withResolvers<OnceOutcome>();
+  onSignals(() => {
+    if (controller.signal.aborted)
+      return abandoned.resolve({
+        exit: 'stoppedByOperator',
+        text: 'The run was abandoned. A provisioned meeting may still exist on the target.',
+      });
+    log.add(null, { kind: 'note', text: 'Stopping the endpoints and cleaning up. Press Ctrl-C again to exit immediately.' });
+    controller.abort();
+  });
+  return { interruption: controller.signal, abandoned: abandoned.promise };
+}

@@ -1,0 +1,91 @@
+// The flags shared by the commands that start a run: `run`, `seed` and `launch`. To add one, add an entry to
+// `runFlags`; all three commands then accept it, and it appears in `RunFlags`. Precedence, from lowest to highest:
+// defaults, the scenario, the environment, flags. Commander handles the last two.
+
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { fail } from '../../base/errors.ts';
+import type { NodeLossPolicy } from '../../plan/plan-types.ts';
+import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
+import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
+import { type Extras, openExtras, withOption } from './extras.ts';
+import { finishWithProblems, nameValue, underHeading } from '../finish.ts';
+import { aliased } from './flag-aliases.ts';
+import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
+import { type OutputFlags, outputOptions } from '../compose/outputs.ts';
+import { type SummaryMode, summaryModeOption } from '../run-report.ts';
+
+/** `Value` is the type that Commander parses the flag into. It exists only at the type level. */
+interface Flag<Value> {
+  readonly option: Option;
+  readonly value?: Value;
+}
+const flag = <Value>(option: Option): Flag<Value> => ({ option });
+
+type Texts = Readonly<Record<string, string>>;
+
+/** Keyed by Commander's attribute names. */
+export const runFlags = () => ({
+  variable: flag<Texts>(variableOption().default({})),
+  users: flag<number | undefined>(usersOption()),
+  rate: flag<number | undefined>(rateOption()),
+  for: flag<number | undefined>(lengthOption()),
+  tag: flag<Texts>(new Option('--tag <name=value>', 'add a tag to the run summary; repeatable').argParser(nameValue).default({})),
+  onNodeLoss: flag<NodeLossPolicy | undefined>(
+    new Option('--on-node-loss <policy>', 'action when a node is lost: reassign, tolerate:P% or fail (default: from the scenario)')
+      .argParser(nodeLossArgument)
+      .env('QUILT_ON_NODE_LOSS'),
+  ),
+  onCoordinatorLoss: flag<'terminate' | 'reelect' | undefined>(
+    new Option('--on-coordinator-loss <policy>', 'action when the coordinator is lost; overrides the scenario')
+      .choices(['terminate', 'reelect'])
+      .env('QUILT_ON_COORDINATOR_LOSS'),
+  ),
+  maxWall: flag<number | undefined>(
+    aliased(new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)"))
+      .argParser(durationArgument)
+      .env('QUILT_MAX_RUN_TIME'),
+  ),
+  with: flag<readonly string[]>(withOption()),
+  quiet: flag<true | undefined>(new Option('--quiet', 'hide the live view and print only the summary')),
+  summaryMode: flag<SummaryMode>(summaryModeOption()),
+  json: flag<true | undefined>(new Option('--json', 'print the summary as JSON')),
+  color: flag<boolean>(new Option('--no-color', 'disable colored output')),
+});
+
+type Table = ReturnType<typeof runFlags>;
+type RunFlagValues = { readonly [Name in keyof Table]: Table[Name] extends Flag<infer Value> ? Value : never };
+export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags {}
+
+/** `about` overrides the descriptions of individual flags for this command. */
+export function addRunFlags(command: Command, about: { readonly [Name in keyof Table]?: string } = {}): Command {
+  for (const [name, { option }] of Object.entries(runFlags())) {
+    option.description = about[name as keyof Table] ?? option.description;
+    command.addOption(option);
+  }
+  const shared = [
+    viewersOption(),
+    ...underHeading('Output options:', [...outputOptions(), ...artifactOptions()]),
+    ...underHeading('Web console options:', consoleOptions()),
+  ];
+  for (const option of shared) command.addOption(option);
+  return command;
+}
+
+function nodeLossArgument(text: string): NodeLossPolicy {
+  if (text === 'reassign' || text === 'fail') return { kind: text };
+  const percent = Number(/^tolerate:\s*(\d+(?:\.\d+)?)\s*%?$/.exec(text)?.[1] ?? Number.NaN);
+  if (Number.isFinite(percent) && percent <= 100) return { kind: 'tolerate', percent };
+  throw new InvalidArgumentError('Expected reassign, fail or tolerate:P%.');
+}
+
+/** Validates the flags, then calls `start` with the --with extras staged until it finishes. */
+export async function startWith(flags: RunFlags, start: (extras: Extras) => Promise<void>): Promise<void> {
+  const wrong = consoleProblems(flags);
+  const extras = wrong.length > 0 ? fail(...wrong) : await openExtras(flags.with);
+  if (!extras.ok) return finishWithProblems(extras.problems);
+  try {
+    await start(extras.value);
+  } finally {
+    extras.value.close();
+  }
+}

@@ -1,0 +1,17 @@
+// The metric source flags of `report` and `doctor`. They are separate from app/report/sources.ts, so that a plain `doctor` does
+// not load it.
+
+import { Option } from 'commander';
+
+export interface SourceFlags {
+  readonly source?: readonly string[];
+  readonly sources?: string;
+}
+
+export const sourceOptions = (): Option[] => [
+  new Option(
+    '--source <name=from>',
+    'external metric source: prometheus=URL, atop=LOG, sensu=URL or newrelic=ACCOUNT; repeatable',
+  ).argParser((text, all: string[] = []) => [...all, text]),
+  new Option('--sources <file>', 'YAML file with metric sources and custom queries'),
+];

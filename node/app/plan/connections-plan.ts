@@ -1,0 +1,142 @@
+// The section of `quilt-swarm plan` on persistent connections: the workers needed under the open file limit, and
+// whether there are enough ephemeral ports for each target. It is omitted for small runs.
+
+import { hostOf, hostPortOf } from '../../base/host-port.ts';
+import type { NodeId } from '../../core/messages.ts';
+import { connectionsOf, connectionsPerWorker, type HeldConnectionsByUrl, WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
+import type { Plan, Shard } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { addressesToward, isLoopback, portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
+
+/** Fewer connections fit into one worker and one address on any system. */
+const CONNECTIONS_SHOWN_MIN = 500;
+
+export interface PortDemand {
+  readonly target: string;
+  /** Ports needed on one machine. */
+  readonly needed: number;
+  /** Ports available. Infinity (null in JSON) means unlimited. */
+  readonly there: number;
+  readonly addresses: number;
+  /** Whether the connections can use additional source addresses. */
+  readonly isSpread: boolean;
+}
+
+export interface ConnectionsPlan {
+  readonly connections: number;
+  readonly openFilesMax: number;
+  /** Workers on the node that needs the most. */
+  readonly workers: number;
+  readonly ports: readonly PortDemand[];
+}
+
+export interface ConnectionsPlanOptions {
+  readonly scenario: ValidScenario;
+  readonly plan: Plan;
+  readonly owners: readonly (NodeId | null)[];
+  /** True if all nodes share this machine's ports. Otherwise each has one address, as cloud instances do. */
+  readonly isLocal: boolean;
+  readonly openFilesMax: number;
+}
+
+/** Returns null if there are too few connections to matter. */
+export async function planConnections({
+  scenario,
+  plan,
+  owners,
+  isLocal,
+  openFilesMax,
+}: ConnectionsPlanOptions): Promise<ConnectionsPlan | null> {
+  const nodes = [...new Set(owners)].filter((node) => node !== null);
+  // Unplaced shards are spread over the nodes instead of counting as an extra node.
+  const held = plan.shards.map((shard) => ({
+    shard,
+    node: owners[shard.id] ?? nodes[shard.id % nodes.length],
+    count: connectionsOf(scenario, shard),
+  }));
+  const connections = held.reduce((sum, { count }) => sum + count, 0);
+  if (connections < CONNECTIONS_SHOWN_MIN) return null;
+  const machines = [...new Set(held.map(({ node }) => node))].map((node) => held.filter((each) => each.node === node));
+  const workers = machines.map((each) =>
+    workersToHold(
+      each.map(({ count }) => count),
+      connectionsPerWorker(openFilesMax),
+    ),
+  );
+  const needed = new Map<string, TargetConnections>();
+  for (const machine of isLocal ? [held] : machines) {
+    for (const [key, towards] of connectionsByTarget(scenario, machine))
+      if (towards.count > (needed.get(key)?.count ?? 0)) needed.set(key, towards);
+  }
+  const many = [...needed.values()].filter(({ count }) => count >= CONNECTIONS_SHOWN_MIN);
+  return {
+    connections,
+    openFilesMax,
+    workers: Math.max(...workers),
+    ports: await Promise.all(many.map((each) => portsFor(each, isLocal))),
+  };
+}
+
+/** Connections of one machine to one target. */
+interface TargetConnections {
+  readonly target: string;
+  readonly isSpread: boolean;
+  count: number;
+}
+
+function connectionsByTarget({ groups }: ValidScenario, held: readonly { readonly shard: Shard }[]): Map<string, TargetConnections> {
+  const found = new Map<string, TargetConnections>();
+  for (const { shard } of held) {
+    const group = groups[shard.groupIndex];
+    const connections: HeldConnectionsByUrl | null = group?.connections ?? null;
+    if (connections === null) continue;
+    const first = group?.targets.find((url) => hostPortOf(url) !== null) ?? '';
+    for (const { url, each, areSpread } of connections.places ?? [{ ...connections, url: first }]) {
+      const target = hostPortOf(url) ?? hostPortOf(first);
+      if (target === null) continue;
+      const key = `${target} ${areSpread}`;
+      const towards = found.get(key) ?? { target, isSpread: areSpread, count: 0 };
+      towards.count += each * shard.activeMax;
+      found.set(key, towards);
+    }
+  }
+  // The default address is one of the source addresses, so connections bound to it use up ports of the spread ones.
+  for (const towards of found.values()) if (towards.isSpread) towards.count += found.get(`${towards.target} false`)?.count ?? 0;
+  return found;
+}
+
+async function portsFor({ target, isSpread, count }: TargetConnections, isHere: boolean): Promise<PortDemand> {
+  const host = hostOf(target);
+  const each = portsPerAddress();
+  // IPv6 has one loopback address only.
+  if (isSpread && host !== '::1' && (host === 'localhost' || isLoopback(host)))
+    return { target, isSpread, needed: count, there: Number.POSITIVE_INFINITY, addresses: 1 };
+  if (!isSpread || !isHere) return { target, isSpread, needed: count, there: each, addresses: 1 };
+  // If there is no route or the name does not resolve, the run reports it.
+  const addresses = await addressesToward(host, Number(target.slice(target.lastIndexOf(':') + 1))).then(
+    ({ length }) => length,
+    () => 1,
+  );
+  return { target, isSpread, needed: count, there: each * addresses, addresses };
+}
+
+const formatCount = (count: number): string => count.toLocaleString('en');
+
+export function connectionsPlanLines({ connections, openFilesMax, workers, ports }: ConnectionsPlan): string[] {
+  const each =
+    openFilesMax === Number.POSITIVE_INFINITY
+      ? ''
+      : `, ${formatCount(connectionsPerWorker(openFilesMax))} each (ulimit -n ${openFilesMax})`;
+  const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
+  const byWorkers = `${formatCount(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
+  const lines = [`connections ${formatCount(connections)} held at the peak, by ${byWorkers}${enough}`];
+  for (const { target, needed, there, addresses, isSpread } of ports) {
+    const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
+    const hint = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';
+    const enough = there >= needed ? '' : `: NOT ENOUGH, ${hint} or use more machines`;
+    const has = there === Number.POSITIVE_INFINITY ? 'as many as needed' : `${formatCount(there)} on ${from}`;
+    const isSum = isSpread && ports.some((other) => other.target === target && !other.isSpread);
+    lines.push(`ports       ${formatCount(needed)} needed${isSum ? ' with the listeners' : ''} to ${target}, ${has}${enough}`);
+  }
+  return lines;
+}

@@ -1,0 +1,69 @@
+// Renders the fault schedule for `validate` and `plan`: each fault by its earliest time, with its hosts, the resources
+// that it affects, and whether the known hosts allow it.
+
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { formatDuration } from '../../base/duration.ts';
+import type { FaultScope } from '../../faults/fault.ts';
+import type { Labels } from '../../plan/fault-types.ts';
+import { conditionText, labelsText, scheduledFaultText, searchText, whereText } from '../../plan/fault-format.ts';
+import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
+import { section } from './plan-view.ts';
+
+/** A port range can have thousands of entries. */
+const AFFECTED_SHOWN = 8;
+
+function affectedText(one: string, many: string, touched: readonly (string | number | Labels)[] | 'all' = []): string[] {
+  if (touched === 'all') return [`all ${many}`];
+  if (touched.length === 0) return [];
+  const shown = touched.slice(0, AFFECTED_SHOWN).map((each) => (typeof each === 'object' ? `{${labelsText(each)}}` : each));
+  const more = touched.length > shown.length ? ` (${touched.length - shown.length} more)` : '';
+  return [`${touched.length === 1 ? one : many} ${shown.join(', ')}${more}`];
+}
+
+function reachText({ processes, ports, peers, paths, commands }: FaultScope): string {
+  const parts = [
+    ...affectedText('process', 'processes', processes),
+    ...affectedText('port', 'ports', ports),
+    ...affectedText('peer', 'peers', peers),
+    ...affectedText('path', 'paths', paths),
+    ...affectedText('command', 'commands', commands),
+  ];
+  return parts.join(' and ') || 'the whole host';
+}
+
+function hostVerdictText({ file, refusal, doubt }: HostFaultVerdict): string {
+  if (refusal !== null) return `${file} REFUSES: ${refusal}`;
+  return doubt === null ? `${file} allows it` : `${file} may refuse: ${doubt}`;
+}
+
+function faultLines(row: FaultPlanRow): string[] {
+  const { name, when, earliestMs, reach, search, hosts } = row;
+  const below = [
+    `on ${whereText(row)}${reach === null ? '' : `; affects ${reachText(reach)}`}`,
+    ...(search === null ? [] : [`search: ${searchText(search)}`]),
+    ...hosts.map(hostVerdictText),
+  ];
+  const time = `${when.kind === 'at' ? ' ' : '≥'} ${formatDuration(earliestMs)}`;
+  return section(time, [`${name}, ${scheduledFaultText(row)}`, ...below.map((line) => `  ${line}`)]);
+}
+
+function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
+  const ofScouts = faults.filter(({ actor }) => actor === 'scout');
+  const awaited = [...(scoutsExpected > 0 ? [`${scoutsExpected}`] : []), ...(ofScouts.length > 0 ? ['those that the faults need'] : [])];
+  const lines = awaited.length === 0 ? [] : [`the load waits for ${awaited.join(', and for ')}`];
+  if (ofScouts.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
+    lines.push("the scouts' own connections to the swarm stay open");
+  if (ofScouts.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');
+  return lines;
+}
+
+export function renderFaultPlan(plan: FaultPlan): string[] {
+  const { faults, steady, steadyOverMs } = plan;
+  const conditions = steady.map((threshold) => `${conditionText(threshold)}  over ${formatDuration(steadyOverMs)}`);
+  return [
+    ...(faults.length === 0 ? [] : ['faults']),
+    ...faults.toSorted((a, b) => a.earliestMs - b.earliestMs).flatMap(faultLines),
+    ...section('steady', conditions),
+    ...section('scouts', scoutLines(plan)),
+  ].map(sanitizeLine);
+}

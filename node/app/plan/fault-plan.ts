@@ -1,0 +1,116 @@
+// Analyzes a scenario's faults for `validate` and `plan`: the resources that each affects, which of the given
+// scout.yaml files it applies to, and whether they allow it. One file may describe many hosts, so only certain failures
+// are problems. Missing prerequisites on a host are reported by its scout when the swarm forms.
+
+import { Option } from 'commander';
+import { keyText } from '../../base/yaml/problems.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { FaultRegistry, FaultScope } from '../../faults/fault.ts';
+import { earliestMsOf } from '../../plan/fault-times.ts';
+import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
+import { labelsText } from '../../plan/fault-format.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
+import { policyViolationOf } from '../../faults/scout/fault-policy.ts';
+
+export interface KnownHost {
+  readonly path: string;
+  readonly file: ScoutFile;
+}
+
+export interface HostFaultVerdict {
+  readonly file: string;
+  readonly refusal: string | null;
+  /** The reason why the host might still reject the fault. */
+  readonly doubt: string | null;
+}
+
+export interface FaultPlanRow extends PlannedFault {
+  readonly earliestMs: number;
+  /** Null if the fault affects no host. */
+  readonly reach: FaultScope | null;
+  readonly hosts: readonly HostFaultVerdict[];
+}
+
+export interface FaultPlan extends FaultSchedule {
+  readonly faults: readonly FaultPlanRow[];
+}
+
+export const scoutOption = (): Option =>
+  new Option('--scout <file>', 'check that this scout.yaml allows the faults of the scenario; repeatable')
+    .argParser((path: string, all: readonly string[]) => [...all, path])
+    .default([]);
+
+export async function readHosts(paths: readonly string[]): Promise<Result<KnownHost[]>> {
+  const hosts: KnownHost[] = [];
+  const problems: Problem[] = [];
+  for (const path of paths) {
+    const file = readScoutFile(path, [...(await loadFaultTypes()).keys()]);
+    if (file.ok) hosts.push({ path, file: file.value });
+    else problems.push(...file.problems);
+  }
+  return problems.length === 0 ? ok(hosts) : fail(...problems);
+}
+
+/** A file without a host label may be on any host. */
+const mayHave = ({ file }: KnownHost, wanted: Labels): boolean => hasLabels({ host: wanted.host ?? '', ...file.labels }, wanted);
+const appliesToHost = (host: KnownHost, { actor, where }: Fault): boolean => actor === 'scout' && where.some((each) => mayHave(host, each));
+const isOnAll = ({ pick, where }: Fault): boolean => 'share' in pick && pick.share === 1 && where.every(({ host }) => host === undefined);
+
+/** Returns the faults that are known to be active when this one starts. */
+function overlapping(fault: PlannedFault, all: readonly PlannedFault[]): PlannedFault[] {
+  if (fault.when.kind !== 'at') return [];
+  const { atMs } = fault.when;
+  return all.filter(
+    (other) => other !== fault && other.when.kind === 'at' && other.when.atMs <= atMs && atMs < other.when.atMs + other.forMs,
+  );
+}
+
+function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonly KnownHost[], types: FaultRegistry): FaultPlanRow {
+  const type = types.get(fault.type);
+  const row = { ...fault, earliestMs: earliestMsOf(fault, all) ?? 0 };
+  if (type?.actor !== 'scout') return { ...row, reach: null, hosts: [] };
+  const longest = { ...fault, forMs: fault.search?.grow === 'for' ? fault.search.forMsMax : fault.forMs };
+  const verdictOf = (host: KnownHost): HostFaultVerdict => {
+    const { atOnce } = host.file.allow;
+    const others = overlapping(fault, all).filter((other) => appliesToHost(host, other));
+    const overlapReason = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
+    const refusal = policyViolationOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? overlapReason : null);
+    return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? overlapReason : null };
+  };
+  const concerned = hosts.filter((host) => appliesToHost(host, fault));
+  return { ...row, reach: type.scope(type.options.parse(fault.options)), hosts: concerned.map(verdictOf) };
+}
+
+function problemsOf(row: FaultPlanRow, hosts: readonly KnownHost[]): Problem[] {
+  if (row.actor !== 'scout' || hosts.length === 0) return [];
+  const absent = row.where
+    .filter((wanted) => !hosts.some((host) => mayHave(host, wanted)))
+    .map((wanted): Problem => {
+      const hint = "add that host's file with --scout, or fix the labels";
+      return { code: 'QUILT_FAULT_NOBODY', message: `none of these scouts has ${labelsText(wanted)}`, hint };
+    });
+  const refusing = row.hosts.filter(({ refusal }) => refusal !== null);
+  // Hosts that reject a fault are picked last.
+  if (!isOnAll(row) && refusing.length < row.hosts.length) return absent;
+  return [...absent, ...refusing.map(({ file, refusal }): Problem => ({ code: 'QUILT_FAULT_REFUSED', message: `${file}: ${refusal}` }))];
+}
+
+/** The problems get source positions from the scenario's `text`. */
+export async function planFaults(
+  schedule: FaultSchedule,
+  hosts: readonly KnownHost[],
+  { text, file }: { readonly text: string; readonly file: string },
+): Promise<{ plan: FaultPlan; problems: Problem[] }> {
+  const types = await loadFaultTypes();
+  const faults = schedule.faults.map((fault) => rowOf(fault, schedule.faults, hosts, types));
+  const source = parseYamlSource(text, file);
+  const isList = source.ok && Array.isArray((source.value.value as { faults?: unknown }).faults);
+  const problems = faults.flatMap((row, index) => {
+    const path = ['faults', isList ? index : row.name];
+    const position = source.ok ? source.value.positionOf(path, 'key') : {};
+    return problemsOf(row, hosts).map((problem) => ({ ...problem, file, ...position, key: keyText(path) }));
+  });
+  return { plan: { ...schedule, faults }, problems };
+}

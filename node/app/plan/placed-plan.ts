@@ -1,0 +1,116 @@
+// Places a plan on nodes with the same assign() that a swarm uses: the shards of each node, whether the cores suffice,
+// and the cost on cloud instances. `quilt-swarm plan` and the console both show this result. No provider is contacted.
+
+import { availableParallelism } from 'node:os';
+import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { type Assignment, assign } from '../../core/assign.ts';
+import type { RosterMember } from '../../core/messages.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import type { Plan, Shard } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { minEqualNodesProblem } from '../launch/capacity.ts';
+import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
+import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
+import { type InstanceFlags, membersOf, selectInstances } from '../launch/instance-mix.ts';
+import type { NodeAllocation } from './plan-view.ts';
+import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
+
+export interface PlacedPlan {
+  readonly plan: Plan;
+  readonly nodes: readonly NodeAllocation[];
+  readonly owners: Assignment['owners'];
+  /** The reasons why shards cannot be placed, each with its shard count. */
+  readonly unplaceable: readonly { readonly reason: string; readonly shards: number }[];
+  /** Empty unless cloud instances are used. */
+  readonly machines: readonly LaunchRequest[];
+  readonly layout: LaunchLayout | null;
+  readonly cost: LaunchCost | null;
+}
+
+const typesOf = ({ groups }: ValidScenario): string[] => [...new Set(['http', ...groups.map(({ type }) => type)])];
+
+export interface EqualNodes {
+  readonly nodes: number;
+  /** Cores per node. If undefined, the nodes share this machine's cores. */
+  readonly cores?: number | undefined;
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+/** Places the plan on identical nodes that can run every type of the scenario. */
+export function placeOnNodes(planned: LaunchedPlan, { nodes, cores: coresEach, labels = {} }: EqualNodes): PlacedPlan {
+  const { scenario, plan } = shardForNodes(planned, nodes);
+  const cores = coresEach ?? availableParallelism() / nodes;
+  const capabilities = { types: typesOf(scenario), cores, memoryMb: 0, capacityMillicores: Math.floor(cores * 1000), labels };
+  const members = Array.from({ length: nodes }, (_, index) => ({
+    node: `node-${index + 1}`,
+    voter: true,
+    role: 'load' as const,
+    capabilities,
+  }));
+  return { ...placed(plan, members), machines: [], layout: null, cost: null };
+}
+
+/** Like `placeOnNodes`, for a swarm that may start with fewer nodes. Fails with QUILT_MIN_NODES. */
+export function placeWithMinNodes(planned: LaunchedPlan, equal: EqualNodes, atLeast: MinNodes | undefined): Result<PlacedPlan> {
+  const minNodes = resolveMinNodes(atLeast, equal.nodes);
+  if (!minNodes.ok) return minNodes;
+  const all = placeOnNodes(planned, equal);
+  const node = { labels: equal.labels ?? {}, millicores: all.nodes[0]?.capacityMillicores ?? 0 };
+  const tooFew = minEqualNodesProblem(all.plan, node, equal.nodes, minNodes.value);
+  return tooFew === null ? ok(all) : fail(tooFew);
+}
+
+/**
+ * Detects before the swarm forms that this machine has too few cores. Returns null if they suffice or if placement
+ * fails for another reason, which the swarm then reports.
+ */
+export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Problem | null {
+  const { plan, nodes, unplaceable } = placeOnNodes(planned, equal);
+  const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
+  const available = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
+  if (unplaceable.length === 0 || needed <= available) return null;
+  const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
+  return {
+    code: 'QUILT_TOO_SMALL',
+    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(available)} available`,
+    hint: 'use fewer endpoints, longer think times, or more machines (quilt-swarm seed and join, or launch); quilt-swarm plan shows what each group needs',
+  };
+}
+
+/**
+ * Places the plan on the instances of a launch. `defaultCores` applies to types of unknown size. Fails with QUILT_MIX_*
+ * or the problems of `planLayout`.
+ */
+export async function placeOnInstances(
+  planned: LaunchedPlan,
+  flags: InstanceFlags & LayoutFlags,
+  defaultCores?: number,
+): Promise<Result<PlacedPlan>> {
+  const requests = await selectInstances(planned, flags);
+  if (!requests.ok) return requests;
+  const members = membersOf(requests.value, typesOf(planned.scenario), defaultCores ?? availableParallelism());
+  const layout = planLayout(planned, requests.value, flags);
+  if (!layout.ok) return layout;
+  const cost = costOfLaunch(planned, layout.value.requests, flags.reserveAddresses === true);
+  return ok({ ...placed(shardForNodes(planned, members.length).plan, members), machines: requests.value, layout: layout.value, cost });
+}
+
+function placed(plan: Plan, members: readonly RosterMember[]): Omit<PlacedPlan, 'machines' | 'layout' | 'cost'> {
+  const { owners, unplaceable } = assign(plan, members);
+  const counts = new Map<string, number>();
+  for (const { reason } of unplaceable) counts.set(reason, (counts.get(reason) ?? 0) + 1);
+  const reasons = [...counts].map(([reason, shards]) => ({ reason, shards }));
+  const shardsOf = Map.groupBy(plan.shards, (shard) => owners[shard.id]);
+  return { plan, owners, unplaceable: reasons, nodes: members.map((member) => allocationOf(member, shardsOf.get(member.node) ?? [])) };
+}
+
+function allocationOf({ node, capabilities }: RosterMember, own: readonly Shard[]): NodeAllocation {
+  return {
+    node,
+    shards: own.length,
+    endpointsMax: own.reduce((sum, shard) => sum + (shard.kind === 'endpoints' ? shard.activeMax : 0), 0),
+    millicores: own.reduce((sum, shard) => sum + shard.costMillicores, 0),
+    capacityMillicores: capabilities.capacityMillicores,
+  };
+}

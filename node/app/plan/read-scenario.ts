@@ -1,0 +1,132 @@
+// Reads a scenario from its text and folder: connects the pure parser (node/scenario/parse.ts) to the file system and the
+// registry of endpoint types. The commands and every node use it, so they report the same errors.
+
+import { accessSync, constants, existsSync, statSync } from 'node:fs';
+import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
+import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
+import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
+import { parseScenario } from '../../scenario/parse.ts';
+import { renderNote } from '../../base/yaml/problems.ts';
+import { isAddress, quickRun } from '../../scenario/quick.ts';
+import { encodingGuessNote } from '../../scenario/data/read-table.ts';
+import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
+import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
+import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { unresolvedHosts } from '../../adapters/name-lookup.ts';
+import { err } from '../../adapters/terminal.ts';
+import { readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Problem } from '../../base/errors.ts';
+import { hostOf } from '../../base/host-port.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { BUNDLE_BYTES_MAX } from '../../runtime/bundle.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import type { ReadScenario } from '../../runtime/load-run.ts';
+import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry/endpoint-registry.ts';
+import { missingHint } from '../options/scenario-argument.ts';
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** Limit for files from --with. All other files must fit into the bundle that every node fetches. */
+const EXTRA_BYTES_MAX = 256 * 1024 * 1024;
+const TOO_LARGE = 'every node downloads it: split it, or pass its folder with --with NAME=FOLDER and refer to it as ./extras/NAME/...';
+
+/** A UTF-16 file has twice as many bytes. */
+const SCENARIO_FILE_BYTES_MAX = 2 * SCENARIO_BYTES_MAX;
+
+/** File name of a scenario that is generated from an address. */
+const QUICK_NAME = 'scenario.yaml';
+
+/** Gives the parser access to the scenario's folder and to this machine's programs. */
+export function scenarioFiles(folder: string, extrasFolder: string | null = null): ScenarioFiles {
+  const at = (path: string): string => {
+    if (isAbsolute(path)) return path;
+    const inside = normalize(path);
+    return extrasFolder !== null && inside.startsWith('extras/') ? join(extrasFolder, inside.slice('extras/'.length)) : join(folder, path);
+  };
+  const searchPath = (environmentVariable('PATH') ?? '').split(delimiter).filter((part) => part !== '');
+  return {
+    read: (path) => readWholeFile(at(path), path, normalize(path).startsWith('extras/') ? EXTRA_BYTES_MAX : BUNDLE_BYTES_MAX, TOO_LARGE),
+    fileExists(path) {
+      return statSync(at(path), { throwIfNoEntry: false })?.isFile() === true;
+    },
+    commandExists: (name) => (name.includes('/') ? isExecutable(at(name)) : searchPath.some((part) => isExecutable(join(part, name)))),
+  };
+}
+
+export const readScenario: ReadScenario = async ({ text, file, folder, variables, extrasFolder }) => {
+  // Most scenarios have no faults, so their nodes skip loading the fault types.
+  const faultTypes = text.includes('faults') ? await loadFaultTypes() : new Map();
+  const files = scenarioFiles(folder, extrasFolder);
+  let endpointTypes = [...(await loadNamedEndpointTypes(typesMentionedIn(text))).values()];
+  let parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+  if (!parsed.ok && parsed.problems.some(({ code }) => code === UNKNOWN_TYPE)) {
+    endpointTypes = [...(await loadEndpointTypes()).values()];
+    parsed = parseScenario(text, file, { variables, endpointTypes, faultTypes, files });
+  }
+  if (!parsed.ok) return parsed;
+  const used = new Set(parsed.value.groups.map(({ type }) => type));
+  const types = endpointTypes
+    .filter(({ type }) => used.has(type))
+    .map(({ type, metrics, metricsOf }) => {
+      const own = parsed.value.groups.filter((group) => group.type === type).flatMap(({ behavior }) => metricsOf?.(behavior) ?? []);
+      return { type, metrics: [...metrics, ...own] };
+    });
+  return ok({ scenario: parsed.value, types });
+};
+
+/**
+ * Explains that a file is not a scenario if it belongs to another tool. The importers are loaded lazily, because nodes
+ * do not need them.
+ */
+async function otherFile(name: string, text: string): Promise<Problem | null> {
+  const { foreignFileProblem } = await import('../../scenario/import/import-scenario.ts');
+  return foreignFileProblem({ name, text });
+}
+
+/**
+ * Reads and parses a scenario file, or generates a scenario if the path is an address. Also resolves the targets, so
+ * that an unknown host name is found before anything starts.
+ */
+export async function readScenarioFile(
+  path: string,
+  variables: Readonly<Record<string, string>>,
+  extrasFolder: string | null = null,
+  total: LoadTotal = {},
+) {
+  if (isAddress(path)) {
+    const { text, variables: own } = quickRun(path, total);
+    const all = { ...own, ...variables };
+    const read = await readScenario({ text, file: path, folder: '.', variables: all, extrasFolder });
+    return read.ok ? ok({ ...read.value, text, variables: all, name: QUICK_NAME }) : read;
+  }
+  const bytes = await readFileOrPipe(path, SCENARIO_FILE_BYTES_MAX);
+  if (!bytes.ok) {
+    const other = existsSync(path) ? await otherFile(path, '') : null;
+    if (other !== null) return fail(other);
+    const hint = missingHint(path);
+    return fail(...bytes.problems.map(({ message }): Problem => ({ code: 'QUILT_SCENARIO_FILE', message, hint })));
+  }
+  const decoded = decodeText(bytes.value);
+  if (!decoded.ok) return fail(...decoded.problems.map((problem): Problem => ({ ...problem, file: path })));
+  const { guess } = decoded.value;
+  const text = writeTotal(decoded.value.text, total);
+  const read = await readScenario({ text, file: path, folder: dirname(path), variables, extrasFolder });
+  if (!read.ok) {
+    const other = await otherFile(path, decoded.value.text);
+    return other === null ? read : fail(other);
+  }
+  const notes = [...(guess === null ? [] : [{ ...encodingGuessNote(guess), file: path }]), ...read.value.scenario.notes];
+  for (const note of notes) err(renderNote(note));
+  const { scenario } = read.value;
+  const problems = unresolvedProblems(scenario, text, path, await unresolvedHosts(targetsOf(scenario).map(hostOf)));
+  return problems.length > 0 ? fail(...problems) : ok({ ...read.value, text, variables, name: basename(path) });
+}

@@ -1,0 +1,161 @@
+// Aggregates the windows of a run folder, resuming from a checkpoint if a valid one exists. The result is the same
+// either way. A long aggregation reports its progress on stderr and writes a checkpoint for the next time.
+
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs } from '../../adapters/clock.ts';
+import { err } from '../../adapters/terminal.ts';
+import { ok, type Result } from '../../base/errors.ts';
+import { createAggregate } from '../../results/aggregate/aggregate.ts';
+import { type AggregationFacts, violatedPrecondition } from '../../results/analysis/aggregate-preconditions.ts';
+import { regionScope } from '../../results/aggregate/traces.ts';
+import {
+  createRunAggregation,
+  type OnWindow,
+  type RunAggregation,
+  type StoredRunAggregation,
+  startWatchers,
+  toStoredAggregation,
+  type WindowWatcher,
+} from '../../results/analysis/run-aggregation.ts';
+import { rollupKey } from '../../results/aggregate/timeline.ts';
+import { formatBytes, formatDuration } from '../../stats/units.ts';
+import {
+  CHECKPOINT_WINDOWS_MIN,
+  fingerprintOf,
+  readCheckpoint,
+  unusableCheckpoint,
+  writeCheckpoint,
+} from '../../runtime/statistics/checkpoint-file.ts';
+import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { aggregateWindows } from './aggregate-windows.ts';
+import { programVersion } from '../program-version.ts';
+
+export interface AggregateRunOptions {
+  /** In addition to the metric sources that read windows. */
+  readonly watchers?: readonly WindowWatcher[];
+  /** Called for each window that is read, but not for those in a checkpoint. */
+  readonly onWindow?: OnWindow;
+  /** Ignores checkpoints. */
+  readonly raw?: boolean | undefined;
+  /** Minimum number of newly aggregated windows for which a checkpoint is written. */
+  readonly windowsMin?: number;
+  /** The aggregation of windows that are not in the folder. */
+  readonly before?: RunAggregation | undefined;
+}
+
+interface Start {
+  readonly fold: RunAggregation;
+  readonly fromByte: number;
+}
+
+const PROGRESS_MS = 10_000;
+
+const watchersOf = async ({ watchers = [] }: AggregateRunOptions): Promise<WindowWatcher[]> => [
+  ...(await loadWindowSources()),
+  ...watchers,
+];
+
+/** A run without a recorded verdict is reported without regions, even though its coordinator had them. */
+function dropRegions({ aggregate: { places, timeline }, premises }: RunAggregation): void {
+  places.clear();
+  premises.placeByNode.clear();
+  for (const key of timeline.traces) {
+    if (!key.includes(rollupKey('', regionScope('')))) continue;
+    timeline.traces.delete(key);
+    for (const { cells } of timeline.points.values()) cells.delete(key);
+  }
+}
+
+function resume(
+  kept: StoredRunAggregation,
+  config: AggregationFacts,
+  watchers: readonly WindowWatcher[],
+  hasTail: boolean,
+): Result<RunAggregation> {
+  const lacking = watchers.find(({ name }) => !kept.watched.has(name));
+  if (lacking !== undefined) return unusableCheckpoint(`it has no ${lacking.name}`);
+  const fold = { ...kept, windowsResumed: kept.windows, aggregate: { ...kept.aggregate, init: config.rules, requests: null } };
+  const broken = violatedPrecondition(fold.premises, fold.aggregate, config, hasTail);
+  if (broken !== null) return unusableCheckpoint(broken);
+  if (config.rules.places === undefined) dropRegions(fold);
+  return ok(fold);
+}
+
+function valueOrWarn<T>(name: string, result: Result<T>): T | undefined {
+  if (result.ok) return result.value;
+  err(`${name} is not used: ${result.problems[0]?.message}`);
+  return undefined;
+}
+
+/** Resumes from a checkpoint that was fetched from a run's artifact store without its windows. */
+export async function resumeFetched(
+  path: string,
+  config: AggregationFacts,
+  options: AggregateRunOptions,
+): Promise<RunAggregation | undefined> {
+  const read = readCheckpoint(path, programVersion());
+  return valueOrWarn(RUN_FILES.checkpoint, read.ok ? resume(read.value.fold, config, await watchersOf(options), true) : read);
+}
+
+function startIn(folder: string, sizeBytes: number, config: AggregationFacts, watchers: readonly WindowWatcher[]): Start | undefined {
+  const startAt = (path: string): Result<Start> => {
+    const read = readCheckpoint(path, programVersion());
+    if (!read.ok) return read;
+    const { fold, coveredBytes, fingerprint } = read.value;
+    if (coveredBytes > sizeBytes || fingerprintOf(join(folder, RUN_FILES.windows), coveredBytes) !== fingerprint)
+      return unusableCheckpoint(`it was built from a different ${RUN_FILES.windows}`);
+    const resumed = resume(fold, config, watchers, coveredBytes < sizeBytes);
+    return resumed.ok ? ok({ fold: resumed.value, fromByte: coveredBytes }) : resumed;
+  };
+  // If both exist, the local checkpoint is the newer one.
+  for (const path of [RUN_FILES.localCheckpoint, RUN_FILES.checkpoint].map((name) => join(folder, name))) {
+    const start = existsSync(path) ? valueOrWarn(path, startAt(path)) : undefined;
+    if (start !== undefined) return start;
+  }
+  return undefined;
+}
+
+function progressReporter(bytes: number): (doneBytes: number) => void {
+  const beganMs = monotonicNowMs();
+  let dueMs = PROGRESS_MS;
+  return (doneBytes) => {
+    const spentMs = monotonicNowMs() - beganMs;
+    if (spentMs < dueMs) return;
+    dueMs = spentMs + Math.max(PROGRESS_MS, spentMs / 4);
+    const leftS = Math.ceil((spentMs / 1000) * (bytes / doneBytes - 1));
+    err(`reading windows: ${formatBytes(doneBytes)} of ${formatBytes(bytes)}, about ${formatDuration(leftS * 1000)} left`);
+  };
+}
+
+/** `copies` lists further window files, which checkpoints never include. */
+export async function aggregateRun(
+  folder: string,
+  config: AggregationFacts,
+  options: AggregateRunOptions,
+  copies: readonly string[] = [],
+): Promise<RunAggregation> {
+  const { raw, before, windowsMin = CHECKPOINT_WINDOWS_MIN } = options;
+  const watchers = await watchersOf(options);
+  const path = join(folder, RUN_FILES.windows);
+  const toByte = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  const start = raw ? undefined : startIn(folder, toByte, config, watchers);
+  const { fold, fromByte } = start ?? { fold: before ?? createRunAggregation(createAggregate(config.rules)), fromByte: 0 };
+  const notifyWatchers = startWatchers(fold, watchers);
+  const onWindow: OnWindow = (node, window) => {
+    notifyWatchers(node, window);
+    options.onWindow?.(node, window);
+  };
+  const windowsBefore = fold.windows;
+  if (fromByte < toByte)
+    aggregateWindows(fold, { path, fromByte, toByte, terms: config, onWindow, onProgress: progressReporter(toByte - fromByte) });
+  if (fold.windows - windowsBefore >= windowsMin) {
+    const checkpoint = { fold: toStoredAggregation(fold), coveredBytes: toByte, fingerprint: fingerprintOf(path, toByte) };
+    await writeCheckpoint(join(folder, RUN_FILES.localCheckpoint), programVersion(), checkpoint).catch((error: Error) =>
+      err(`cannot write a checkpoint: ${error.message}`),
+    );
+  }
+  for (const copy of copies) aggregateWindows(fold, { path: copy, terms: config, onWindow, isCopy: true });
+  return fold;
+}

@@ -1,0 +1,19 @@
+// Opens a run for the analysis commands, from a run folder, an artifact store with one run, or STORE#RUN. In every case
+// the report is rebuilt from the windows.
+
+import type { Result } from '../../base/errors.ts';
+import type { ArtifactFlags } from '../options/artifact-store.ts';
+import type { AggregateRunOptions } from './aggregate-run.ts';
+import { type RebuiltReport, rebuildReport } from './rebuild-report.ts';
+import { isStoreAddress, reportFromStore } from './stored-report.ts';
+
+export interface OpenFlags extends Pick<ArtifactFlags, 'artifactsEndpoint' | 'artifactsRegion'> {
+  /** Selects the run in a store. A # is then treated as part of the address. */
+  readonly of?: string;
+}
+
+export function openRun(where: string, flags: OpenFlags, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
+  if (!isStoreAddress(where)) return rebuildReport(where, options);
+  const named = flags.of === undefined ? /^(.+)#([^#/]+)$/.exec(where) : null;
+  return reportFromStore({ ...flags, artifacts: named?.[1] ?? where, artifactsEvery: 0 }, named?.[2] ?? flags.of, options);
+}

@@ -1,0 +1,211 @@
+// Rebuilds the summary of a run folder from its windows and metadata (P6). run-metadata.ts selects a substitute for
+// missing metadata. Without any, the summary is built from the windows alone and marked as partial.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import type { Manifest } from '../../core/messages.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { Plan } from '../../plan/plan-types.ts';
+import { plannedFromCurve } from '../../plan/planned-load.ts';
+import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
+import { type Aggregate, type AggregateInit, claimKey, hasWindow } from '../../results/aggregate/aggregate.ts';
+import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
+import { CLOCK_SLACK_MS, hasClockProblems } from '../../results/analysis/missing.ts';
+import type { AggregationFacts } from '../../results/analysis/aggregate-preconditions.ts';
+import { type LocationRules, labelSelectors, locationMetrics } from '../../results/aggregate/locations.ts';
+import { ANY_TIME, type RunAggregation } from '../../results/analysis/run-aggregation.ts';
+import { summarize } from '../../results/summary/summary.ts';
+import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import type { NodeFacts, SavedFacts, SummaryFacts } from '../../results/aggregate/summary-facts.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import { targetAddresses } from '../../results/summary/target-addresses.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { type AggregateRunOptions, aggregateRun } from './aggregate-run.ts';
+import { reproductionOf, secretsOf } from './reproduction.ts';
+import { type RunMetadata, readJson, selectRunMetadata } from './run-metadata.ts';
+import { readStartRecord } from './start-record.ts';
+import { withStoredVerdict } from './stored-verdict.ts';
+
+export interface RebuiltReport extends AnalyzedRun, Pick<RunAggregation, 'details' | 'watched' | 'windowsResumed'> {
+  readonly unreadableWindows: number;
+}
+
+/** Upper limit on the time that an endpoint takes to leave, beyond the plan's graceful stop. */
+const LEAVING_MS_MAX = 60_000;
+
+function regionRulesOf({ nodes, types, thresholds }: SummaryFacts): LocationRules {
+  const labels = new Map(nodes.map((node) => [node.node, node.labels]));
+  const kept = new Set(locationMetrics(types));
+  const selectors = labelSelectors(thresholds, types);
+  return { labelsOf: (node) => labels.get(node) ?? {}, isKept: (metric) => kept.has(metric), selectors: () => selectors };
+}
+
+function rulesOf(known: SavedFacts | null): AggregateInit {
+  const lost = new Set(known?.claimsLost ?? []);
+  const isWinner = (claimId: string, node: string): boolean => !lost.has(claimKey(claimId, node));
+  const scouts = new Set(known?.facts.nodes.flatMap(({ node, isScout }) => (isScout ? node : [])));
+  const isScout = (node: string): boolean => scouts.has(node);
+  return { isWinner, isScout, ...(known === null ? {} : { places: regionRulesOf(known.facts) }) };
+}
+
+function entryLines(folder: string): string[] {
+  const path = join(folder, RUN_FILES.entries);
+  return existsSync(path) ? readFileSync(path, 'utf8').split('\n') : [];
+}
+
+/** Returns the run's members and time range, from its metadata or else from its log. */
+function membersAndTimeOf(
+  folder: string,
+  facts: SummaryFacts | undefined,
+  manifest: Manifest | null,
+): Pick<AggregationFacts, 'members' | 'possible'> {
+  const authors = (): string[] => entryLines(folder).flatMap((line) => /"author":"([^"]+)"/.exec(line)?.[1] ?? []);
+  const members = new Map(facts?.nodes.map(({ node, windowLast }) => [node, windowLast]) ?? authors().map((node) => [node, 0]));
+  const t0Ms = facts?.t0SwarmMs ?? decidedStart(folder);
+  if (t0Ms === null) return { members, possible: ANY_TIME };
+  const endMs = facts?.endSwarmMs ?? t0Ms + (manifest?.wallMsMax ?? Number.POSITIVE_INFINITY);
+  const stopMs = readJson<Plan>(join(folder, RUN_FILES.plan))?.gracefulStopMs ?? 0;
+  return { members, possible: { fromMs: t0Ms - CLOCK_SLACK_MS, toMs: endMs + stopMs + LEAVING_MS_MAX } };
+}
+
+/** Returns the load's start time as decided by the last coordinator, or null if none was decided or recorded. */
+function decidedStart(folder: string): number | null {
+  const decision = entryLines(folder).findLast((line) => line.includes('"phase":"running"'));
+  try {
+    return (JSON.parse(decision ?? 'null') as { body: { atSwarmMs: number } } | null)?.body.atSwarmMs ?? null;
+  } catch {
+    // The line was truncated when its writer was killed.
+    return null;
+  }
+}
+
+/** End message of a run whose coordinator was lost before it evaluated the run. */
+export const NOT_EVALUATED_MESSAGE = 'this run was never evaluated: its thresholds and planned load are unknown';
+
+/** Only nodes that took part in a fault have a known name. */
+function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFacts[] {
+  const hosts = new Map(plays.flatMap((play) => play.hosts.map((host) => [host.node, host])));
+  return [...nodes.keys()].sort().map((node) => ({
+    node,
+    name: hosts.get(node)?.name ?? node.slice(-8),
+    ...(nodes.get(node)?.isScout ? { role: 'witness', isScout: true } : { role: 'load' }),
+    state: 'finished',
+    isCoordinator: false,
+    labels: hosts.get(node)?.labels ?? {},
+    cores: 0,
+    windowLast: 0,
+  }));
+}
+
+/** Builds partial metadata for a run that was never evaluated. */
+async function partialFacts(folder: string, manifest: Manifest | null, { aggregate, loaded }: RunAggregation): Promise<SummaryFacts> {
+  const plays = readJson<Injection[]>(join(folder, RUN_FILES.plays)) ?? [];
+  const types = [...(await loadEndpointTypes()).values()].map(({ type, metrics }) => ({ type, metrics }));
+  const { oldestStartMs, newestStartMs } = aggregate;
+  const all = Number.isFinite(oldestStartMs) ? { fromMs: oldestStartMs, toMs: newestStartMs + 1000 } : null;
+  // Windows from before the load, while the swarm was forming, do not count toward the run's duration.
+  const span = loaded === null ? all : { ...loaded, fromMs: decidedStart(folder) ?? loaded.fromMs };
+  return {
+    runId: manifest?.runId ?? 'unknown',
+    scenario: manifest?.scenarioName ?? folder,
+    version: '',
+    planHash: manifest?.planHash ?? '',
+    tags: {},
+    startedWallMs: manifest?.submittedWallMs ?? null,
+    t0SwarmMs: span?.fromMs ?? null,
+    endSwarmMs: span?.toMs ?? null,
+    plannedDurationMs: 0,
+    end: 'coordinator-lost',
+    endMessage: NOT_EVALUATED_MESSAGE,
+    onNodeLoss: manifest?.onNodeLoss ?? { kind: 'reassign' },
+    groups: [...aggregate.groups.keys()].sort().map((group) => ({ group, type: '', livesDue: 0, activePeakPlanned: 0 })),
+    meetingsPlanned: 0,
+    meetingsProvisioned: 0,
+    plannedCurve: { stepMs: 0, total: [] },
+    types,
+    thresholds: [],
+    nodes: partialNodes(aggregate, plays),
+    missing: [],
+    events: [],
+    contractBreaks: 0,
+    teardownFailures: 0,
+    faultsNotReverted: 0,
+    ...(plays.length === 0 ? {} : { plays }),
+    startSkewMsP99: null,
+    files: [],
+  };
+}
+
+/** Updates the metadata of a node that evaluated the run alone, once windows that it lacked have been read. */
+function widened(facts: SummaryFacts, aggregate: Aggregate): SummaryFacts {
+  const { madeAloneBy, ...common } = facts;
+  if (madeAloneBy === undefined || !facts.missing.some(({ node, from }) => hasWindow(aggregate, node, from))) return facts;
+  const read = facts.nodes.filter(({ node, role }) => role === 'load' && aggregate.nodes.has(node));
+  return { ...common, piecedFrom: read.map(({ name }) => name).sort() };
+}
+
+export function timesOf(
+  facts: SummaryFacts,
+  summary: Summary,
+  { aggregate, loaded }: RunAggregation,
+): Pick<AnalyzedRun, 't0SwarmMs' | 'plannedAt' | 'stretch'> {
+  const endMs = facts.t0SwarmMs === null || facts.endSwarmMs === null ? Number.POSITIVE_INFINITY : facts.endSwarmMs - facts.t0SwarmMs;
+  const t0SwarmMs = facts.t0SwarmMs ?? 0;
+  const lastMs = Math.max(summary.run.durationMs, (loaded?.toMs ?? t0SwarmMs) - t0SwarmMs);
+  // The window in which the last endpoint leaves has samples but no load at its end.
+  const stretch = { fromMs: 0, untilMs: lastMs + 1000 * (aggregate.timeline.stepS + 1) };
+  return { t0SwarmMs, plannedAt: plannedFromCurve(facts.plannedCurve, endMs), stretch };
+}
+
+/** Reads a folder's run metadata and manifest. */
+export function readFacts(folder: string): RunMetadata & { manifest: Manifest | null; terms: AggregationFacts } {
+  const manifest = readJson<Manifest>(join(folder, RUN_FILES.manifest));
+  const metadata = selectRunMetadata(folder, manifest?.runId);
+  const { known } = metadata;
+  return { ...metadata, manifest, terms: { rules: rulesOf(known), ...membersAndTimeOf(folder, known?.facts, manifest) } };
+}
+
+/** Rebuilds the summary of a run folder from its windows. */
+export async function rebuildReport(folder: string, options: AggregateRunOptions = {}): Promise<Result<RebuiltReport>> {
+  if (existsSync(join(folder, RUN_FILES.fetchedAnalysis)))
+    return fail({
+      code: 'QUILT_NO_WINDOWS',
+      message: `${folder} contains the report of a run, but not its windows`,
+      hint: WINDOWS_ABSENT_HINT,
+    });
+  const { known, written, factsFlaw, copies, manifest, terms } = readFacts(folder);
+  if (known === null && !existsSync(join(folder, RUN_FILES.windows))) {
+    return fail({
+      code: 'QUILT_NO_WINDOWS',
+      message: `${folder} does not contain the metrics of a run`,
+      hint: `specify a run folder, which contains ${RUN_FILES.windows}`,
+    });
+  }
+  const aggregated = await aggregateRun(folder, terms, options, copies);
+  const { aggregate, flaws, details, watched, windowsResumed } = aggregated;
+  const facts = known === null ? await partialFacts(folder, manifest, aggregated) : widened(known.facts, aggregate);
+  const recomputed = written ?? summarize(aggregate, facts, hasClockProblems(flaws));
+  // The summary of a node that evaluated the run alone is not final.
+  const summarized = known !== null && copies.length === 0 ? withStoredVerdict(recomputed, folder) : recomputed;
+  const evaluated = known?.artifacts === undefined ? summarized : withArtifacts(summarized, known.artifacts);
+  const summary = factsFlaw === null ? evaluated : { ...evaluated, files: [{ what: 'run folder', path: folder }] };
+  const secrets = secretsOf(folder);
+  return ok({
+    summary,
+    aggregate,
+    flaws,
+    details,
+    watched,
+    windowsResumed,
+    factsFlaw,
+    unreadableWindows: flaws.unreadable,
+    ...timesOf(facts, summary, aggregated),
+    types: facts.types,
+    secrets,
+    // Without the record of the command, the secrets that a hostname may contain are unknown.
+    ...(manifest === null || readStartRecord(folder) === null ? {} : { targets: targetAddresses(manifest.targets, secrets) }),
+    reproduction: reproductionOf(folder, manifest?.bundleHash ?? null),
+  });
+}

@@ -1,0 +1,94 @@
+// Writes the files of `report`, and parses the flags that select them and add annotations. Failing to write a requested
+// file is a problem. The default HTML page falls back to the working folder and never affects the exit code.
+
+import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { deflateSync } from 'node:zlib';
+import { InvalidArgumentError } from 'commander';
+import { err } from '../../adapters/terminal.ts';
+import { parseDuration } from '../../base/duration.ts';
+import type { Problem } from '../../base/errors.ts';
+import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
+import { csvLines, hlogLines } from '../../results/analysis/formats.ts';
+import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
+import { reportPage } from '../../results/render/html/report-page.ts';
+import type { RunSummary } from '../../results/schemas/summary-types.ts';
+
+const PAGE = 'report.html';
+
+const FORMATS = {
+  html: (analysis) => [reportPage(analysis)],
+  json: (analysis) => [JSON.stringify(analysis)],
+  csv: csvLines,
+  hlog: (_analysis, run) => (run === null ? [] : hlogLines(run, deflateSync)),
+} satisfies Record<string, (analysis: Analysis, run: AnalyzedRun | null) => Iterable<string>>;
+
+export interface ReportFile {
+  readonly format: keyof typeof FORMATS;
+  readonly path: string;
+}
+
+const isFormat = (name: string): name is ReportFile['format'] => Object.hasOwn(FORMATS, name);
+
+export function fileArgument(text: string, previous: readonly ReportFile[] = []): ReportFile[] {
+  const [, format = '', path = ''] = /^(\w+)=(.+)$/s.exec(text) ?? [];
+  if (!isFormat(format)) throw new InvalidArgumentError('Expected html=FILE, json=FILE, csv=FILE or hlog=FILE.');
+  if (!existsSync(dirname(path))) throw new InvalidArgumentError('The parent folder does not exist. Create it first.');
+  if (previous.some((file) => resolve(file.path) === resolve(path))) throw new InvalidArgumentError('Each format needs a separate file.');
+  return [...previous, { format, path }];
+}
+
+export interface AnnotationFlag {
+  readonly since: 'start' | 'epoch';
+  readonly ms: number;
+  readonly text: string;
+}
+
+export function annotationArgument(argument: string, previous: readonly AnnotationFlag[] = []): AnnotationFlag[] {
+  const [, time = '', text = ''] = /^([^=]+)=(.+)$/s.exec(argument) ?? [];
+  const isDate = /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:?\d\d)$/.test(time);
+  const ms = isDate ? Date.parse(time) : parseDuration(time);
+  if (ms === null || Number.isNaN(ms))
+    throw new InvalidArgumentError(
+      'Expected TIME=TEXT, where TIME is an offset from the start of the load (1m30s) or a date with a time zone (2026-03-01T14:05:00Z).',
+    );
+  return [...previous, { since: isDate ? 'epoch' : 'start', ms, text }];
+}
+
+/** Converts annotations to chart markers, and warns about those outside the run. */
+export function toAnnotationMarkers(annotations: readonly AnnotationFlag[], { startedWallMs, durationMs }: RunSummary): Marker[] {
+  return annotations.flatMap(({ since, ms, text }) => {
+    const atMs = since === 'start' ? ms : ms - (startedWallMs ?? 0);
+    if (atMs >= 0 && atMs <= durationMs) return { atMs, kind: 'deployment', text };
+    err(`the annotation "${text}" is outside the run and is ignored`);
+    return [];
+  });
+}
+
+/** Writes the file and prints its path. Returns null on success. Only the hlog format needs `run`. */
+export function writeReportFile({ format, path }: ReportFile, analysis: Analysis, run: AnalyzedRun | null): Problem | null {
+  const lines = FORMATS[format](analysis, run);
+  let fd: number | undefined;
+  try {
+    fd = openSync(path, 'w');
+    for (const line of lines) writeFileSync(fd, `${line}\n`);
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    return {
+      code: 'QUILT_REPORT_FILE',
+      message: `cannot write ${path}: ${error.message}`,
+      hint: `choose another path: --out ${format}=FILE`,
+    };
+  } finally {
+    if (fd !== undefined) closeSync(fd);
+  }
+  err(`written: ${path}`);
+  return null;
+}
+
+/** Writes the default page into the run folder, or into the working folder if that fails or there is none. */
+export function writeDefaultPage(folder: string | null, analysis: Analysis, run: AnalyzedRun | null): void {
+  if (folder !== null && writeReportFile({ format: 'html', path: join(folder, PAGE) }, analysis, run) === null) return;
+  const problem = writeReportFile({ format: 'html', path: PAGE }, analysis, run);
+  if (problem !== null) err(`${problem.message}; ${problem.hint}`);
+}

@@ -1,0 +1,42 @@
+// Renders the HTML report of a finished run in memory, for the console's download. The result matches the file that
+// `quilt-swarm report` writes without options.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { analyzeRun } from '../../results/analysis/analyze.ts';
+import { watchRequests } from '../../results/analysis/change-requests.ts';
+import { reportPage } from '../../results/render/html/report-page.ts';
+import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/statistics/checkpoint-file.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { readFetchedReport } from './coordinator-analysis.ts';
+import { rebuildReport } from './rebuild-report.ts';
+import { secretsOf } from './reproduction.ts';
+import { openSources } from './sources.ts';
+import { lostRunFolder, storedReportFolder } from './stored-run.ts';
+
+export interface ReportHtml {
+  readonly runId: string;
+  readonly html: string;
+}
+
+/** `folder` is a run folder or a node's data folder. Fails with QUILT_NO_SUMMARY while the run is still active. */
+export async function reportHtmlOf(folder: string): Promise<Result<ReportHtml>> {
+  const stored = storedReportFolder(folder) ?? lostRunFolder(folder);
+  if (stored === null)
+    return fail({ code: 'QUILT_NO_SUMMARY', message: 'this run has no report yet', hint: 'try again when the run has finished' });
+  const location = existsSync(join(folder, RUN_FILES.windows)) ? folder : stored;
+  const fetched = readFetchedReport(location, folder);
+  if (fetched !== null) return ok({ runId: fetched.summary.run.runId, html: reportPage(fetched.analysis()) });
+  const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
+  const [rebuilt, sources] = await Promise.all([rebuildReport(location, { onWindow: watch.onWindow }), openSources({})]);
+  if (!rebuilt.ok) return rebuilt;
+  if (!sources.ok) return sources;
+  const { summary, t0SwarmMs, watched, details, windowsResumed } = rebuilt.value;
+  const readings = await sources.value.pull({ folder: location, summary, t0SwarmMs, watched });
+  const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
+  // Only the run folder records the variables, even if the report comes from a node's folder inside it.
+  const analysis = analyzeRun({ ...rebuilt.value, requests, secrets: secretsOf(folder) }, details, readings);
+  return ok({ runId: summary.run.runId, html: reportPage(analysis) });
+}

@@ -1,0 +1,62 @@
+// Builds the instructions for reproducing a run, in a form that is safe to share. Any argument may be a secret, so only
+// known-safe parts are shown: the names of flags and variables, the scenario's file or origin, and the values that size
+// the load.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { secretValuesOf } from '../../base/secrets.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import type { Reproduction } from '../../results/schemas/analysis-types.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts';
+
+const HIDDEN = '...';
+const PUBLIC_FLAGS =
+  /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-share|machines-max|max-(cost|wall)|on-(node|coordinator)-loss|scout))$/;
+const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
+const BARE_FLAGS = /^--reserve-addresses$/;
+/** Matches both name and value, because a bare number could be a PIN or a meeting ID. */
+const PUBLIC_VARIABLE = /^(users|viewers|callers|people|phones|meetings|rooms|peak|rate|time|duration|hours)=\d{1,5}(ms|s|m|h)?$/i;
+
+function shownValue(flag: string, value: string): string {
+  if (PUBLIC_FLAGS.test(flag) || (/^(-e|--variable)$/.test(flag) && PUBLIC_VARIABLE.test(value))) return value;
+  return `${(NAMING_FLAGS.test(flag) && /^[\w.-]+=/.exec(value)?.[0]) || ''}${HIDDEN}`;
+}
+
+function shownScenario(word: string): string {
+  if (!/[:@?]/.test(word)) return word;
+  const url = URL.parse(word);
+  if (url === null || url.host === '') return HIDDEN;
+  return `${url.protocol}//${url.host}/${url.pathname.length > 1 || url.search !== '' ? HIDDEN : ''}`;
+}
+
+export function commandWithoutSecrets(started: StartRecord): string {
+  const shown = ['quilt-swarm', started.verb];
+  /** The flag that expects the next word as its value. A value may itself look like a flag. */
+  let open: string | null = null;
+  for (const word of rerunArgs(started).slice(1)) {
+    const parts: readonly (string | undefined)[] = (open === null && /^(--[a-z\d-]+|-[a-zA-Z])(?:=?(.+))?$/s.exec(word)) || [];
+    const [, flag, value] = parts;
+    if (flag !== undefined) shown.push(flag, ...(value === undefined ? [] : [shownValue(flag, value)]));
+    else shown.push(word === started.scenario ? shownScenario(word) : shownValue(open ?? '', word));
+    open = flag !== undefined && value === undefined && !BARE_FLAGS.test(flag) ? flag : null;
+  }
+  return shellJoin(...shown);
+}
+
+/** Reads the seed from the scenario's text, because not every copy of a run has its variables. */
+function seedOf(folder: string): string | null {
+  const path = join(folder, RUN_FILES.scenario);
+  if (!existsSync(path)) return null;
+  const text = readFileSync(path, 'utf8');
+  return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
+}
+
+/** Returns the values of -e variables with secret-like names. `where` is a run folder or the summary in one. */
+export const secretsOf = (where: string): string[] =>
+  secretValuesOf((readStartRecord(where) ?? readStartRecord(dirname(where)))?.variables ?? {});
+
+export function reproductionOf(folder: string, bundleHash: string | null): Reproduction {
+  const started = readStartRecord(folder);
+  return { command: started === null ? null : commandWithoutSecrets(started), seed: seedOf(folder), bundleHash };
+}

@@ -1,0 +1,59 @@
+// Selects the source of run metadata for a report. Normally that is the folder's facts.json. If it is missing, damaged
+// or from a single node, the alternatives are the metadata of a later coordinator, the summary that the run wrote, or
+// the metadata of a node that outlived its coordinator. The nodes may then also have windows that the folder lacks.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import type { SavedFacts } from '../../results/aggregate/summary-facts.ts';
+import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { nodeReportFolders } from './stored-run.ts';
+
+export interface RunMetadata {
+  readonly known: SavedFacts | null;
+  /** The stored summary, used in place of missing metadata. */
+  readonly written?: Summary;
+  /** Describes the defect in the folder's metadata and the fallback used, or null. */
+  readonly factsFlaw: string | null;
+  /** Additional window files from the nodes' folders. */
+  readonly copies: readonly string[];
+}
+
+/** Returns null if the file is missing or damaged. */
+export function readJson<T>(path: string): T | null {
+  try {
+    return JSON.parse(readFileSync(path, 'utf8')) as T;
+  } catch {
+    return null;
+  }
+}
+
+function factsIn(place: string): SavedFacts | null {
+  const saved = readJson<SavedFacts>(join(place, RUN_FILES.facts));
+  return saved?.factsVersion === 1 && Array.isArray(saved.facts?.nodes) ? saved : null;
+}
+
+const isOfSwarm = (saved: SavedFacts | null): boolean => saved !== null && saved.facts.madeAloneBy === undefined;
+
+/** `runId` is the ID in the folder's manifest. */
+export function selectRunMetadata(folder: string, runId: string | undefined): RunMetadata {
+  const own = factsIn(folder);
+  if (isOfSwarm(own)) return { known: own, factsFlaw: null, copies: [] };
+  const nodeFolders = nodeReportFolders(folder);
+  const copies = nodeFolders.map((place) => join(place, RUN_FILES.windows)).filter(existsSync);
+  const others = nodeFolders.map((place) => ({ place, saved: factsIn(place) })).filter(({ saved }) => saved && saved.facts.runId === runId);
+  const successor = others.find(({ saved }) => isOfSwarm(saved));
+  if (own !== null) return { known: successor?.saved ?? own, factsFlaw: null, copies };
+
+  const flaw = `${RUN_FILES.facts} is ${existsSync(join(folder, RUN_FILES.facts)) ? 'damaged' : 'missing'}`;
+  const written = readJson<Summary>(join(folder, RUN_FILES.summary));
+  if (successor === undefined && written?.summaryVersion === SUMMARY_VERSION && runId !== undefined && written.run?.runId === runId) {
+    const factsFlaw = `${flaw}: verdict and totals are taken from ${RUN_FILES.summary}, charts from the windows`;
+    return { known: null, written, factsFlaw, copies };
+  }
+  const other = successor ?? others[0];
+  const instead = other
+    ? `the copy in ${relative(folder, other.place)} is used`
+    : 'the report is built from its windows alone, which may be incomplete';
+  return { known: other?.saved ?? null, factsFlaw: `${flaw}: ${instead}`, copies };
+}

@@ -1,0 +1,50 @@
+// Loads a run's report and timeline from its folder: as written at its end (stored-run.ts) or, if all its processes
+// were killed, rebuilt from its windows as `report` does. Rebuilding is slow and both are requested together, so the
+// last result is cached.
+
+import { ok, type Result } from '../../base/errors.ts';
+import { latencyMetrics } from '../../results/aggregate/locations.ts';
+import { heatColumns, timelineReport } from '../../results/summary/timeline-report.ts';
+import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { rebuildReport } from './rebuild-report.ts';
+import { summaryText } from '../run-report.ts';
+import { lostRunFolder, storedReport, storedTimeline } from './stored-run.ts';
+
+interface Results extends LiveTimeline {
+  readonly report: RunReport;
+}
+
+let last: { readonly place: string; readonly made: Promise<Result<Results>> } | null = null;
+
+async function rebuild(place: string): Promise<Result<Results>> {
+  const rebuilt = await rebuildReport(place);
+  if (!rebuilt.ok) return rebuilt;
+  const { summary, aggregate, t0SwarmMs, plannedAt } = rebuilt.value;
+  const types = [...(await loadEndpointTypes()).values()];
+  return ok({
+    report: { summary, text: summaryText(summary) },
+    timeline: timelineReport(aggregate, t0SwarmMs, {}, plannedAt),
+    heat: heatColumns(aggregate, latencyMetrics(types), t0SwarmMs),
+  });
+}
+
+async function rebuildLostRun(folder: string): Promise<Results | null> {
+  const place = lostRunFolder(folder);
+  if (place === null) return null;
+  if (last?.place !== place) last = { place, made: rebuild(place) };
+  const made = await last.made;
+  return made.ok ? made.value : null;
+}
+
+/** Returns null if no report is readable yet. A later call may succeed. */
+export async function reportOf(folder: string): Promise<RunReport | null> {
+  return storedReport(folder) ?? (await rebuildLostRun(folder))?.report ?? null;
+}
+
+/** `name` identifies the run in the problem. Fails with QUILT_NO_TIMELINE. */
+export async function timelineOf(folder: string, name = folder): Promise<Result<LiveTimeline>> {
+  const stored = storedTimeline(folder, name);
+  const lost = stored.ok ? null : await rebuildLostRun(folder);
+  return lost === null ? stored : ok({ timeline: lost.timeline, heat: lost.heat });
+}

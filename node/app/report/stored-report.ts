@@ -1,0 +1,185 @@
+// Rebuilds a run's report from its artifact store alone (P6). It uses the coordinator's merged windows and metadata
+// where they exist, plus each node's own windows, which survive the loss of the coordinator; duplicates count once.
+//
+// The store is surveyed again for missing artifacts, and the summary is built as for a run folder (rebuild-report.ts).
+// With a valid checkpoint, only the windows that it may lack are fetched.
+
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type FetchedFile, type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/artifacts/fetch-run.ts';
+import { artifactsSummary } from '../../results/artifacts/manifest.ts';
+import { auditRunArtifacts } from '../../results/artifacts/manifest-writer.ts';
+import type { ArtifactStore } from '../../results/artifacts/store.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { addNumber, createNumberSet, hasNumber, holesUpTo, type NumberSet } from '../../base/number-set.ts';
+import { type Aggregate, hasWindow } from '../../results/aggregate/aggregate.ts';
+import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
+import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import type { NodeFacts, SavedFacts } from '../../results/aggregate/summary-facts.ts';
+import { completeGroups } from '../../core/delivery/window-groups.ts';
+import { OWN_WINDOWS } from '../../runtime/node-artifacts.ts';
+import { openRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { readWindowFile } from '../../runtime/statistics/window-file.ts';
+import { type ArtifactFlags, openChosenStore } from '../options/artifact-store.ts';
+import { type AggregateRunOptions, resumeFetched } from './aggregate-run.ts';
+import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.ts';
+
+export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
+
+/** Matches a file in a node's folder or in the enclosing run folder (node-artifacts.ts). */
+const isSource =
+  (...names: string[]) =>
+  (source: string): boolean =>
+    names.some((name) => source === name || source === `report/${name}`);
+const isWindows = isSource(RUN_FILES.windows, OWN_WINDOWS);
+const isOwnWindows = isSource(OWN_WINDOWS);
+const isCheckpoint = isSource(RUN_FILES.checkpoint);
+const isFacts = isSource(RUN_FILES.facts);
+/** Files that are identical on every node. */
+const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
+const isCommon = isSource(...COMMON);
+const isSummary = isSource(RUN_FILES.summary);
+const isInjections = isSource(RUN_FILES.plays);
+
+/** An undefined `runId` selects the only run in the store. */
+export async function reportFromStore(
+  flags: ArtifactFlags,
+  runId: string | undefined,
+  options: AggregateRunOptions = {},
+): Promise<Result<RebuiltReport>> {
+  const { artifacts: address = '' } = flags;
+  if (address.startsWith('dir:') && !existsSync(address.slice('dir:'.length)))
+    return fail({
+      code: 'QUILT_NO_RUN',
+      message: `the folder ${address.slice('dir:'.length)} does not exist`,
+      hint: 'correct the address',
+    });
+  const opened = await openChosenStore(flags);
+  if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
+  const { store } = opened.value;
+  const scratch = mkdtempSync(join(tmpdir(), 'quilt-report-'));
+  try {
+    return await rebuild(store, runId, scratch, options);
+  } finally {
+    store.close();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+async function rebuild(
+  store: ArtifactStore,
+  wanted: string | undefined,
+  scratch: string,
+  options: AggregateRunOptions,
+): Promise<Result<RebuiltReport>> {
+  const { signal } = new AbortController();
+  const runs = await listStoredRuns(store, signal);
+  if (!runs.ok) return runs;
+  const chosen = chooseRun(store.address, runs.value, wanted);
+  if (!chosen.ok) return chosen;
+  const runId = chosen.value;
+  const fetchAll = (isWanted: FetchRunRequest['isWanted']) =>
+    fetchRun({ store, runId, isWanted, folder: mkdtempSync(join(scratch, 'parts-')), signal });
+  const fetched = await fetchAll(
+    (source) => isFacts(source) || isSummary(source) || isCommon(source) || isInjections(source) || (!options.raw && isCheckpoint(source)),
+  );
+  if (!fetched.ok) return fetched;
+  const { nodes, files } = fetched.value;
+  const folder = join(scratch, 'run');
+  mkdirSync(folder);
+  assembleFacts(folder, files);
+  const { known, terms } = readFacts(folder);
+  const checkpoints = files.filter(({ source, isComplete }) => isCheckpoint(source) && isComplete);
+  const [kept] = checkpoints.sort((left, right) => largestFirst(left.path, right.path));
+  const before = kept && (await resumeFetched(kept.path, terms, options));
+  const windows = await fetchAll(kept && before && known ? windowsBeyond(before.aggregate, kept.node, known.facts.nodes) : isWindows);
+  if (!windows.ok) return windows;
+  assembleWindows(folder, windows.value.files, before?.aggregate);
+  const rebuilt = await rebuildReport(folder, { ...options, before, windowsMin: Number.POSITIVE_INFINITY });
+  if (!rebuilt.ok) return rebuilt;
+  const { summary } = rebuilt.value;
+  const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
+  const surveyed = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
+  if (!surveyed.ok) return surveyed;
+  const place = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
+  return ok({
+    ...rebuilt.value,
+    summary: { ...withArtifacts(summary, artifactsSummary(store.address, surveyed.value, names)), files: place },
+  });
+}
+
+function chooseRun(address: string, runs: readonly string[], wanted: string | undefined): Result<string> {
+  const shown = runs.slice(0, 20).join(', ');
+  const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `select one with --of: ${shown}`;
+  if (wanted !== undefined && !runs.includes(wanted))
+    return fail({ code: 'QUILT_NO_RUN', message: `${address} holds no run ${wanted}`, hint });
+  const chosen = wanted ?? runs[0];
+  if (chosen === undefined || (wanted === undefined && runs.length > 1))
+    return fail({ code: 'QUILT_NO_RUN', message: `${address} holds ${runs.length} runs`, hint });
+  return ok(chosen);
+}
+
+const largestFirst = (left: string, right: string): number => statSync(right).size - statSync(left).size;
+
+/** Selects the files with windows that the checkpoint of `author` may lack: the nodes' own, and those of other coordinators. */
+function windowsBeyond(aggregated: Aggregate, author: string, nodes: readonly NodeFacts[]): FetchRunRequest['isWanted'] {
+  const hasAll = ({ node, windowLast }: NodeFacts): boolean =>
+    windowLast > 0 && holesUpTo(aggregated.nodes.get(node)?.numbers ?? createNumberSet(), windowLast).length === 0;
+  const complete = new Set(nodes.filter(hasAll).map(({ node }) => node));
+  const lacksSome = nodes.some(({ node, role, isScout }) => (role === 'load' || isScout) && !complete.has(node));
+  return (source, node) => (isOwnWindows(source) ? !complete.has(node) : isWindows(source) && lacksSome && node !== author);
+}
+
+/**
+ * Writes each window once, except those already aggregated. The voters' files come first: a group of merged windows
+ * counts only as a whole, so raw windows can fill the gaps between groups, but not the reverse.
+ */
+function assembleWindows(folder: string, files: readonly FetchedFile[], aggregated: Aggregate | undefined): void {
+  const run = openRunFolder(folder);
+  const known = new Map<string, NumberSet>();
+  const numbersOf = (node: string): NumberSet => known.get(node) ?? known.set(node, createNumberSet()).get(node)!;
+  const isWanted = (node: string, number: number): boolean =>
+    !hasNumber(numbersOf(node), number) && (aggregated === undefined || !hasWindow(aggregated, node, number));
+  const append = ({ node, frame }: NodeWindow): void => {
+    addNumber(numbersOf(node), frame.number);
+    run.appendWindows(node, [frame]);
+  };
+  // The largest file is the coordinator's. It is in time order, which is the cheapest to aggregate.
+  const ordered = files
+    .filter(({ path }) => existsSync(path))
+    .sort((left, right) => Number(isOwnWindows(left.source)) - Number(isOwnWindows(right.source)) || largestFirst(left.path, right.path));
+  for (const { path } of ordered) {
+    // An unreadable window is passed on, so that the report counts it.
+    for (const group of completeGroups(readWindowFile(path), { isWanted, onUnreadable: append })) group.forEach(append);
+  }
+  run.close();
+}
+
+/** Copies the metadata, summary and manifest of the node that evaluated the run. */
+function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
+  const facts = files.filter(({ source, isComplete }) => isFacts(source) && isComplete);
+  // There are several if a coordinator was lost. The node that sealed the run names itself as coordinator, and wrote last.
+  const authoritative = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
+  if (authoritative !== undefined) copyFileSync(authoritative.path, join(folder, RUN_FILES.facts));
+  const summary = files.findLast(({ source, node, isComplete }) => isSummary(source) && isComplete && node === authoritative?.node);
+  if (summary !== undefined) copyFileSync(summary.path, join(folder, RUN_FILES.summary));
+  for (const name of COMMON) {
+    const copy = files.findLast(({ source, isComplete }) => isSource(name)(source) && isComplete);
+    if (copy !== undefined) copyFileSync(copy.path, join(folder, name));
+  }
+  // Every node records the fault injections that it learns of, so the largest file is the most complete.
+  const injections = files.filter(({ source, isComplete }) => isInjections(source) && isComplete).map(({ path }) => path);
+  const [fullest] = injections.sort(largestFirst);
+  if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
+}
+
+function coordinatorIn(path: string): string | null {
+  try {
+    const { facts } = JSON.parse(readFileSync(path, 'utf8')) as SavedFacts;
+    return facts.nodes.find(({ isCoordinator }) => isCoordinator)?.node ?? null;
+  } catch {
+    // An invalid file is ignored, and the report then uses the windows alone.
+    return null;
+  }
+}

@@ -1,0 +1,41 @@
+// Prints the summary at the end of a run, also after an abort: compact, full, or as JSON. If the coordinator was lost
+// before it wrote a report, only the reason is printed.
+
+import { Option } from 'commander';
+import { renderSummary } from '../results/render/terminal/summary.ts';
+import { renderCompactSummary } from '../results/render/terminal/summary-compact.ts';
+import { columns, err, isTty, out, write } from '../adapters/terminal.ts';
+import type { Summary } from '../results/schemas/summary-types.ts';
+
+/** Width of summary.txt. */
+const FILE_COLUMNS = 110;
+
+const RENDERERS = { compact: renderCompactSummary, full: renderSummary } as const;
+export type SummaryMode = keyof typeof RENDERERS;
+
+export const summaryModeOption = (): Option =>
+  new Option('--summary-mode <mode>', 'how much the summary shows; summary.txt is always full')
+    .choices(Object.keys(RENDERERS))
+    .default('compact')
+    .env('QUILT_SUMMARY_MODE');
+
+/** Returns the content of summary.txt, which is always the full summary. */
+export const summaryText = (summary: Summary): string =>
+  `${renderSummary(summary, { color: false, columns: FILE_COLUMNS, isUnlimitedWidth: true }).join('\n')}\n`;
+
+interface SummaryOptions {
+  readonly json: boolean;
+  readonly color: boolean;
+  readonly mode?: SummaryMode;
+  /** The command writes the HTML report after the summary. */
+  readonly writesHtml?: boolean;
+}
+
+export function showSummary(summary: Summary | null, message: string, { json, mode = 'compact', ...format }: SummaryOptions): void {
+  if (json) {
+    out(JSON.stringify(summary ?? { verdict: null, message }));
+    return;
+  }
+  if (summary === null) err(`no report: ${message}`);
+  else write(`${RENDERERS[mode](summary, { ...format, columns: columns(), isUnlimitedWidth: !isTty() }).join('\n')}\n`);
+}

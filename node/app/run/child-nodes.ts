@@ -1,0 +1,121 @@
+// Runs the other nodes of a local swarm as `quilt-swarm join` or `scout` child processes. They read the ticket from
+// standard input (app/compose/parent-ticket.ts), which stays open while this process lives. Its closing signals that `run` has
+// exited, even after kill -9.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { closeSync, linkSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { childEnvironment } from '../../adapters/environment.ts';
+import { loadIdentity } from '../../adapters/identity.ts';
+import { blobsFolderOf } from '../../runtime/blobs.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import { wait } from '../../runtime/runtime-clock.ts';
+import { entryPaths } from '../entry-paths.ts';
+
+export interface ChildNodesInit {
+  readonly clock: RuntimeClock;
+  /** Parent of the nodes' data folders. */
+  readonly folder: string;
+  /** `args` holds the command and its flags. */
+  readonly children: readonly { readonly name: string; readonly args: readonly string[] }[];
+}
+
+export interface ChildNode {
+  readonly name: string;
+  readonly pid: number;
+  readonly isRunning: () => boolean;
+  readonly exitCode: () => number | null;
+  /** Resolves to the exit status, such as `exit code 104`, or to the reason why the process could not start. */
+  readonly exited: Promise<string>;
+  /** Returns everything that the process has printed. */
+  readonly output: () => string;
+}
+
+export interface ChildNodes {
+  readonly nodes: readonly ChildNode[];
+  /** Sends the ticket to the children. Until then they only load their code. */
+  sendTicket(ticket: string): void;
+  /** Calls the listener with the node ID of each child whose process exits. */
+  onExit(listener: (node: string) => void): void;
+  /** Hard-links a blob from this data folder into the children's. If that fails, they fetch it like any other node. */
+  linkBlob(dataFolder: string, hash: string): void;
+  /** Resolves when all children have exited. Waits `graceMs`, then requests an immediate exit, and finally kills them. */
+  end(graceMs: number): Promise<void>;
+}
+
+/** A node exits within 5 s of a request to leave immediately. The rest is a margin for a busy machine. */
+const LEAVE_MS_MAX = 7_000;
+const OUTPUT_FILE = 'output.log';
+
+function startChild(init: ChildNodesInit, name: string, args: readonly string[]): ChildProcess {
+  const folder = join(init.folder, name);
+  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  const output = openSync(join(folder, OUTPUT_FILE), 'a', 0o600);
+  const child = spawn(process.execPath, [entryPaths().node, ...args, '--data', folder, '--with-parent'], {
+    stdio: ['pipe', output, output],
+    // A ticket in the user's environment belongs to another swarm.
+    env: childEnvironment({ QUILT_TICKET: '' }),
+  });
+  closeSync(output);
+  child.stdin?.on('error', () => {});
+  return child;
+}
+
+const exitOf = (child: ChildProcess): Promise<string> =>
+  new Promise((resolve) => {
+    child.on('error', (error) => resolve(error.message));
+    child.on('exit', (code, signal) => resolve(signal === null ? `exit code ${code}` : `signal ${signal}`));
+  });
+
+export function startChildNodes(init: ChildNodesInit): ChildNodes {
+  const children = init.children.map(({ name, args }) => ({ name, child: startChild(init, name, args) }));
+  const isRunning = (child: ChildProcess): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null;
+  const POLL_MS = 20;
+  const untilGone = async (limitMs: number): Promise<boolean> => {
+    const untilMs = init.clock.nowMs() + limitMs;
+    while (children.some(({ child }) => isRunning(child))) {
+      if (init.clock.nowMs() > untilMs) return false;
+      await wait(init.clock, POLL_MS);
+    }
+    return true;
+  };
+  return {
+    nodes: children.map(({ name, child }) => ({
+      name,
+      pid: child.pid ?? -1,
+      isRunning: () => isRunning(child),
+      exitCode: () => child.exitCode,
+      exited: exitOf(child),
+      output: () => readFileSync(join(init.folder, name, OUTPUT_FILE), 'utf8'),
+    })),
+    sendTicket(ticket) {
+      for (const { child } of children) child.stdin?.write(`${ticket}\n`);
+    },
+    onExit(listener) {
+      for (const { name, child } of children) {
+        child.on('exit', () => {
+          const identity = loadIdentity(join(init.folder, name, 'node.key'));
+          if (identity.ok) listener(identity.value.nodeId);
+        });
+      }
+    },
+    linkBlob(dataFolder, hash) {
+      for (const { name } of children) {
+        try {
+          const own = blobsFolderOf(join(init.folder, name));
+          mkdirSync(own, { recursive: true, mode: 0o700 });
+          linkSync(join(blobsFolderOf(dataFolder), hash), join(own, hash));
+        } catch {
+          // The file system has no hard links, or the blob already exists.
+        }
+      }
+    },
+    async end(graceMs) {
+      if (await untilGone(graceMs)) return;
+      for (const { child } of children) child.stdin?.end();
+      if (await untilGone(LEAVE_MS_MAX)) return;
+      for (const { child } of children) child.kill('SIGKILL');
+      await untilGone(LEAVE_MS_MAX);
+    },
+  };
+}

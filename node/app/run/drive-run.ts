@@ -1,0 +1,239 @@
+// Drives a run from the manifest to the exit code, for `run`, `seed` and `launch`: signs the manifest, shows the
+// dashboard and console, handles keys and signals, stops the nodes that were started for the run, and prints the
+// summary. Each command sets up its machines and swarm beforehand.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { err } from '../../adapters/terminal.ts';
+import { describeExit, type ExitName } from '../../base/errors.ts';
+import type { OperatorCommand, Phase } from '../../core/messages.ts';
+import { permitCommandOf } from '../../faults/scheduler/fault-state.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import type { Seed } from './compose-seed.ts';
+import type { OpenConsole } from '../options/console-flags.ts';
+import { startLiveDashboard, wantsColor } from './live-dashboard.ts';
+import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import { summaryOutputs } from '../compose/outputs.ts';
+import type { PreparedRun } from './prepare-run.ts';
+import { rebuildReport } from '../report/rebuild-report.ts';
+import type { RunFlags } from '../options/run-flags.ts';
+import { listenToRunKeys } from './run-keys.ts';
+import { showSummary, summaryText } from '../run-report.ts';
+import { leaveOnSignals, onSignals } from '../signals.ts';
+
+export const STILL_UPLOADING = 'the run is over and its artifacts are being uploaded; press Ctrl-C again to skip the rest';
+
+/** Nodes that this process started for the run and stops with it. */
+export interface ManagedNodes {
+  /** Time that this node waits for the run to end after "stop now", before it exits anyway. */
+  readonly stopMsMax: number;
+  /**
+   * Called after this node has left, with the run's phase and the number of interrupts. Resolves when all nodes are
+   * gone. The summary does not wait for it.
+   */
+  end(run: { readonly phase: Phase; readonly interrupts: number }): Promise<void>;
+  /**
+   * Called when the wait for the run begins. `print` shows a message next to the dashboard, and `giveUp` aborts a wait
+   * that cannot succeed.
+   */
+  watch?(print: (text: string) => void, giveUp: (why: NodeExit) => void): void;
+  /** Called before `end` if the run can continue without this node. Returns the outcome of the run itself. */
+  resolveEnd?(left: NodeExit): Promise<NodeExit & { readonly summary?: Summary }>;
+  /** Called before the manifest is sent, so that local nodes can get the bundle without a transfer. */
+  shareBundle?(bundleHash: string): void;
+  /**
+   * Called first on every interrupt, so that `end` can shorten its waits, even if it is already running. `hasLeft`
+   * means that this node has exited and only `end` is pending.
+   */
+  interrupted(interrupts: number, hasLeft: boolean): void;
+  /** Drain time after a SIGTERM, which CI systems follow with a kill when a job is canceled. If absent, SIGTERM acts like Ctrl-C. */
+  readonly sigtermDrainMs?: number;
+}
+
+export interface DriveRunOptions {
+  readonly seed: Seed;
+  /** Null for a swarm without a run. */
+  readonly prepared: PreparedRun | null;
+  /** Folder that holds the operator's key. */
+  readonly folder: string;
+  readonly flags: RunFlags & { readonly maxCost?: number };
+  /** Set if instances are already tagged with the run ID. */
+  readonly runId?: string;
+  /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
+  readonly managed: ManagedNodes | null;
+}
+
+/** Resolves when the run has ended and the summary is printed. */
+export async function driveRun(
+  { seed, prepared, folder, flags, runId = makeRunId(), managed }: DriveRunOptions,
+  openConsole: OpenConsole,
+): Promise<ExitName> {
+  const { node, swarm } = seed;
+  const sendCommand = (order: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, order));
+  if (prepared !== null) {
+    const { scenario, plan, takeBundle } = prepared;
+    const bundleHash = node.putBundle(takeBundle());
+    managed?.shareBundle?.(bundleHash);
+    const manifest = makeManifest({
+      runId,
+      scenario,
+      plan,
+      bundleHash,
+      onNodeLoss: flags.onNodeLoss ?? scenario.policies.onNodeLoss,
+      onCoordinatorLoss: flags.onCoordinatorLoss ?? scenario.policies.onCoordinatorLoss,
+      wallMsMax: flags.maxWall ?? scenario.deadlineMs,
+      costUsdMax: flags.maxCost,
+    });
+    // Send the faults before the manifest, so that any node with the manifest has all of them.
+    for (const fault of scenario.timetable?.faults ?? []) sendCommand({ order: 'fault', runId, fault: permitCommandOf(fault) });
+    sendCommand({ order: 'manifest', manifest });
+  }
+  const color = wantsColor(flags.color);
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  const isPlain = flags.json === true || managed === null;
+  const dashboard = flags.quiet ? null : startLiveDashboard({ clock, color, plain: isPlain, status: () => fetchStatus(seed) });
+  const print = (text: string): void => (dashboard === null ? err(text) : dashboard.print(text));
+
+  managed?.watch?.(print, ({ exit, message }) => node.signal('now', { exit, reason: message, graceMsMax: 0 }));
+  const stopping = prepared === null ? null : stopper({ node, runId, sendCommand, print, after: clock.after, managed });
+  if (stopping === null) leaveOnSignals(node);
+  else if (managed === null) onSignals(seedStopper(node, stopping, print));
+  else
+    onSignals((name) => {
+      stopping.interrupt();
+      const { sigtermDrainMs } = managed;
+      if (name !== 'SIGTERM' || sigtermDrainMs === undefined || stopping.count() > 1) return;
+      clock.after(sigtermDrainMs, () => {
+        if (stopping.count() === 1) stopping.interrupt();
+      });
+    });
+  const stopKeys =
+    managed === null || stopping === null
+      ? null
+      : listenToRunKeys({ runId, sendCommand, status: () => node.status(), interrupt: stopping.interrupt, print });
+  const closeConsole = await openConsole(flags, { folder, canSteer: true, print });
+
+  const left = await seed.exited;
+  stopping?.left();
+  dashboard?.stop();
+  stopKeys?.();
+  const ended: NodeExit & { readonly summary?: Summary } = (await managed?.resolveEnd?.(left)) ?? left;
+  const { exit, message } = ended;
+  const printResult = async (): Promise<void> => {
+    await closeConsole();
+    if (prepared === null) return err(`left: ${message} (${describeExit(exit)})`);
+    const summary = ended.summary ?? node.report()?.summary ?? (await rebuildSummary(folder));
+    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode });
+    if (summary !== null) writeOut(summary, flags);
+  };
+  // Start terminating billed instances first, and print the result without waiting for that.
+  await Promise.all([managed?.end({ phase: node.status().phase, interrupts: stopping?.count() ?? 0 }), printResult()]);
+  return exit;
+}
+
+function writeOut(summary: Summary, flags: RunFlags): void {
+  for (const output of summaryOutputs(flags)) {
+    try {
+      output(summary);
+    } catch (error) {
+      err(`the result could not be written: ${(error as Error).message}`);
+    }
+  }
+}
+
+/** Rebuilds the summary from the run folder, for when another node coordinated and left before its report arrived. */
+async function rebuildSummary(folder: string): Promise<Summary | null> {
+  if (!existsSync(join(folder, RUN_FILES.facts))) return null;
+  const rebuilt = await rebuildReport(folder);
+  if (!rebuilt.ok) return null;
+  const { summary } = rebuilt.value;
+  writeSummaryTo(folder, summary, summaryText(summary));
+  return summary;
+}
+
+/** Ctrl-C means that the user wants to stop the run. Other signals concern only this machine, and the run can continue without it. */
+function seedStopper(node: NodeProcess, stopping: Stopper, print: (text: string) => void): (name: string) => void {
+  let isLeaving = false;
+  return (name) => {
+    if (isLeaving) return node.signal('now');
+    isLeaving = name !== 'SIGINT' && stopping.count() === 0 && handsOver(node, print);
+    if (!isLeaving) stopping.interrupt();
+  };
+}
+
+/**
+ * Leaves the run to the other nodes when the seed's machine shuts down or its terminal closes. Returns false if they
+ * are too few to elect a coordinator.
+ */
+function handsOver(node: NodeProcess, print: (text: string) => void): boolean {
+  const { nodes, phase, node: self } = node.status();
+  if (phase !== 'claiming' && phase !== 'running') return false;
+  const voters = nodes.filter(({ voter }) => voter);
+  const others = voters.filter((each) => each.state === 'live' && each.node !== self);
+  if (others.length <= voters.length / 2) return false;
+  print('leaving: the run continues without this node; query any other node for its status');
+  node.signal('leave');
+  return true;
+}
+
+interface StopperInit {
+  readonly node: NodeProcess;
+  readonly runId: string;
+  readonly sendCommand: (order: OperatorCommand) => void;
+  readonly print: (text: string) => void;
+  readonly after: RuntimeClock['after'];
+  readonly managed: ManagedNodes | null;
+}
+
+interface Stopper {
+  interrupt(): void;
+  count(): number;
+  /** Records that this node has left. The others may still be uploading artifacts. */
+  left(): void;
+}
+
+/** Time that a seed waits for the other nodes after "stop now". */
+const STOP_MS_MAX = 5_000;
+
+/** The first interrupt drains, the second stops immediately, and the third makes this node leave without waiting for the others. */
+function stopper({ node, runId, sendCommand, print, after, managed }: StopperInit): Stopper {
+  let count = 0;
+  let hasLeft = false;
+  const interrupt = (): void => {
+    count += 1;
+    managed?.interrupted(count, hasLeft);
+    if (hasLeft) return;
+    const { phase } = node.status();
+    if (count > 2) node.signal('now');
+    else if (count === 2) {
+      print('stopping now');
+      sendCommand({ order: 'stop', runId, mode: 'now', reason: 'interrupted twice' });
+      after(phase === 'sealed' ? 0 : (managed?.stopMsMax ?? STOP_MS_MAX), () => node.signal('now'));
+    } else {
+      if (phase === 'sealed') print(STILL_UPLOADING);
+      else print('draining: stopping the endpoints gracefully, then the summary follows; press Ctrl-C again to stop now');
+      sendCommand({ order: 'stop', runId, mode: 'drain', reason: 'interrupted' });
+      // Before the start there is nothing to drain, and no coordinator to seal the run.
+      if (phase === 'forming') node.signal('now');
+    }
+  };
+  return {
+    interrupt,
+    count: () => count,
+    left() {
+      hasLeft = true;
+    },
+  };
+}
+
+/** Fetches the coordinator's status through the seed, which is itself the coordinator unless there was a failover. */
+async function fetchStatus({ node }: Seed): Promise<StatusView | null> {
+  const response = await node.control({ ask: 'status' });
+  return response.ok ? (response.value as StatusView) : null;
+}

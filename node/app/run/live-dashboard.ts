@@ -1,0 +1,81 @@
+// Shows the live dashboard during a run: redrawn every second on a terminal, or one plain line every ten seconds in a
+// log. It polls the local node, which queries the coordinator, so every node shows the same data. The Scoreboard
+// renders it.
+
+import { createScoreboard } from '../../results/render/terminal/live/live.ts';
+import { isColorDisabled } from '../../adapters/environment.ts';
+import { canReadKeys } from '../../adapters/keyboard.ts';
+import { columns, err, isTty, onResize, rows, write } from '../../adapters/terminal.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+
+export interface LiveDashboardInit {
+  readonly clock: RuntimeClock;
+  readonly status: () => Promise<StatusView | null>;
+  readonly color: boolean;
+  /** Writes plain lines to standard error, because standard output is machine-readable (--json). */
+  readonly plain: boolean;
+}
+
+export interface LiveDashboard {
+  /** Prints a persistent line above the dashboard. */
+  print(line: string): void;
+  /** Removes the dashboard from the screen. */
+  stop(): void;
+}
+
+const REDRAW_MS = 1000;
+/** Number of polls after the seal before the wait is explained. Most runs finish sooner. */
+const QUIET_POLLS = 4;
+
+export const wantsColor = (flag: boolean): boolean => flag && isTty() && !isColorDisabled();
+
+/** Without a terminal, progress goes to standard error, because standard output is for results. */
+const writeProgress = (text: string): void => err(text.replace(/\n$/, ''));
+
+export function startLiveDashboard({ clock, status, color, plain }: LiveDashboardInit): LiveDashboard {
+  const isLive = isTty() && !plain;
+  const dashboard = createScoreboard({
+    mode: isLive ? 'live' : 'plain',
+    color,
+    hasKeys: canReadKeys(),
+    write: isLive ? write : writeProgress,
+    size: () => ({ columns: columns(), rows: rows() }),
+    onResize,
+  });
+  let cancel: () => void = () => {};
+  let isStopped = false;
+  let sealedPolls = 0;
+  let lastReason: string | null = null;
+
+  /** Explains a slow shutdown, and again whenever the reason changes. */
+  const reportWait = (what: string | null): void => {
+    sealedPolls += 1;
+    if (what === null || what === lastReason || sealedPolls < QUIET_POLLS) return;
+    lastReason = what;
+    dashboard.print(`artifacts: ${what}; press Ctrl-C twice to skip the rest`);
+  };
+
+  const tick = (): void => {
+    status()
+      .then((current) => {
+        // After the seal, nodes leave one by one, which would look like a failure. The summary follows instead.
+        if (current === null || isStopped) return;
+        if (current.phase !== 'sealed') dashboard.show(current.board);
+        else reportWait(current.waitingFor);
+      })
+      .catch(() => {})
+      .finally(() => {
+        if (!isStopped) cancel = clock.after(REDRAW_MS, tick);
+      });
+  };
+  cancel = clock.after(0, tick);
+  return {
+    print: (line) => dashboard.print(line),
+    stop() {
+      isStopped = true;
+      cancel();
+      dashboard.close();
+    },
+  };
+}

@@ -1,0 +1,80 @@
+// Validates and prepares a run before anything starts: the scenario and its files, its plan, the bundle, and the target
+// host names. All problems are reported together (exit 104).
+
+import { isAddress } from '../../scenario/quick.ts';
+import { unresolvedHosts } from '../../adapters/name-lookup.ts';
+import { assert } from '../../base/assert.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { hostOf } from '../../base/host-port.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { makePlan, withoutRows } from '../../plan/plan.ts';
+import type { Plan } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { encodeBundle, packBundle } from '../../runtime/bundle.ts';
+import type { Extras } from '../options/extras.ts';
+import { readScenarioFile } from '../plan/read-scenario.ts';
+
+export interface PreparedRun {
+  readonly scenario: ValidScenario;
+  readonly text: string;
+  readonly plan: Plan;
+  /**
+   * Returns the encoded bundle, for a node that stores it on disk. Can be called only once, to release the memory,
+   * because it may contain all of the scenario's data.
+   */
+  readonly takeBundle: () => Uint8Array;
+}
+
+type Texts = Readonly<Record<string, string>>;
+
+/** The flags that modify the scenario. */
+export interface ScenarioFlags {
+  readonly variable: Texts;
+  readonly tag: Texts;
+  readonly users?: number | undefined;
+  readonly rate?: number | undefined;
+  readonly for?: number | undefined;
+}
+
+export async function prepareRun(file: string, flags: ScenarioFlags, extras: Extras | null = null): Promise<Result<PreparedRun>> {
+  const { variable, tag: tags, users: endpoints, rate, for: forMs } = flags;
+  const read = await readScenarioFile(file, variable, extras?.folder ?? null, { endpoints, rate, for: forMs });
+  return read.ok ? prepareRead(file, read.value, tags, extras) : read;
+}
+
+interface ReadFile extends Pick<PreparedRun, 'scenario' | 'text'> {
+  readonly name: string;
+  readonly variables: Texts;
+}
+
+/** Prepares a scenario that has already been read. */
+export async function prepareRead(file: string, read: ReadFile, tags: Texts, extras: Extras | null): Promise<Result<PreparedRun>> {
+  const { scenario, text, name, variables } = read;
+  const problems: Problem[] = [];
+  for (const [host, reason] of await unresolvedHosts(targetsOf(scenario).map(hostOf))) {
+    problems.push({
+      code: 'QUILT_TARGET_UNRESOLVED',
+      file,
+      message: `target ${host} does not resolve: ${reason}`,
+      hint: 'correct it, or set another target with -e',
+    });
+  }
+  const bundle = packBundle({
+    scenarioPath: isAddress(file) ? name : file,
+    scenarioText: text,
+    variables,
+    tags,
+    paths: scenario.files,
+    extras: (extras?.parts ?? []).map(({ name }) => name),
+  });
+  if (!bundle.ok) problems.push(...bundle.problems);
+  if (problems.length > 0 || !bundle.ok) return fail(...problems);
+  let bytes: Uint8Array | null = encodeBundle(bundle.value);
+  const takeBundle = (): Uint8Array => {
+    assert(bytes !== null, 'a bundle can be taken only once');
+    const taken = bytes;
+    bytes = null;
+    return taken;
+  };
+  return ok({ scenario: withoutRows(scenario), text, plan: makePlan(scenario), takeBundle });
+}

@@ -1,0 +1,65 @@
+// Handles SIGINT, SIGTERM and SIGHUP. On a node, the first signal hands over and leaves, and the second leaves
+// immediately; app/run/drive-run.ts defines their meaning for a run. A node that `run` started leaves when its standard input
+// closes, however `run` exited.
+
+import { err } from '../adapters/terminal.ts';
+import type { NodeProcess } from '../runtime/node-contract.ts';
+import type { ComposedNode } from './compose/compose-node.ts';
+import { finish } from './finish.ts';
+import { showSummary } from './run-report.ts';
+
+const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+export function onSignals(onSignal: (name: (typeof NAMES)[number]) => void): void {
+  for (const name of NAMES) process.on(name, () => onSignal(name));
+}
+
+/**
+ * Defers signals while the run folder exists but no node could stop the run yet. The returned function ends this phase
+ * and returns whether a signal arrived. A repeated signal finds no listener, and terminates the process.
+ */
+export function holdSignals(): () => boolean {
+  let isHeld = true;
+  let isInterrupted = false;
+  const onEarlySignal = (): void => {
+    if (!isHeld) return;
+    isInterrupted = true;
+    err('stopping before the run starts; press Ctrl-C again to exit immediately');
+  };
+  for (const name of NAMES) process.once(name, onEarlySignal);
+  return () => {
+    // Keep the listeners, or a signal would kill the process before the next ones are installed.
+    isHeld = false;
+    return isInterrupted;
+  };
+}
+
+const STOPPED_EARLY = 'stopped by a signal before it started';
+
+/** Ends a run that was interrupted during `holdSignals`, by stopping its only node. */
+export async function leaveEarly(
+  seed: Pick<ComposedNode, 'node' | 'exited'> | null,
+  { json }: { readonly json?: true | undefined },
+): Promise<void> {
+  seed?.node.signal('now');
+  await seed?.exited;
+  showSummary(null, STOPPED_EARLY, { json: json === true, color: false });
+  finish('stoppedByOperator');
+}
+
+export function leaveOnSignals(node: NodeProcess): void {
+  let count = 0;
+  onSignals(() => node.signal(count++ === 0 ? 'leave' : 'now'));
+}
+
+export function leaveWithParent(node: NodeProcess): void {
+  // The terminal sends Ctrl-C to the whole process group, and `run` decides what it means.
+  process.on('SIGINT', () => {});
+  process.on('SIGHUP', () => {});
+  process.on('SIGTERM', () => node.signal('leave'));
+  process.stdin.on('end', () => node.signal('orphaned'));
+  process.stdin.on('error', () => node.signal('orphaned'));
+  process.stdin.resume();
+  // The input was already read for the ticket, and may have ended since.
+  if (process.stdin.readableEnded) node.signal('orphaned');
+}

@@ -1,0 +1,18 @@
+// Locates the per-user state folder for launch records and cached prices. It follows the XDG Base Directory
+// Specification, so it is found from any working folder.
+
+import { homedir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+import { environmentVariable } from '../adapters/environment.ts';
+
+/** Returns null for a user without a home folder, such as a bare UID in a container. */
+export function stateFolder(): string | null {
+  const state = environmentVariable('XDG_STATE_HOME');
+  // The specification says to ignore relative paths.
+  if (state !== undefined && isAbsolute(state)) return join(state, 'quilt-swarm');
+  try {
+    return join(homedir(), '.local', 'state', 'quilt-swarm');
+  } catch {
+    return null;
+  }
+}

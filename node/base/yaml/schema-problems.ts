@@ -1,0 +1,329 @@
+// Converts zod issues to messages for the author of a file. An unknown key gets a suggestion, a wrong type is reported
+// as expected versus found, and a value that matches no member of a union gets the errors of the closest member.
+
+import type { ZodType, z } from 'zod';
+import { nearest, suggestion } from '../suggest.ts';
+import { standardKey } from './key-aliases.ts';
+
+/** A problem that has no position in the file yet. `part` tells whether the key or the value is wrong. */
+export interface ScenarioFinding {
+  readonly path: readonly PropertyKey[];
+  readonly part: 'key' | 'value';
+  readonly code: `QUILT_${string}`;
+  readonly message: string;
+  readonly hint?: string;
+}
+
+type Issue = z.core.$ZodIssue;
+
+/** `path` is the location of `value` in the file. `schema` provides the known keys for suggestions. */
+export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): ScenarioFinding[] {
+  const findings = issues.flatMap((issue) => findingsOfIssue(issue, schema, value, path));
+  // If `ovr` is a misspelling of `over`, the missing `over` is the same mistake.
+  const meant = new Set(findings.flatMap(({ path: at, meantKey }) => (meantKey ? [[...at.slice(0, -1), meantKey].join('\u0000')] : [])));
+  return findings
+    .filter(({ path: at, isMissing }) => !isMissing || !meant.has(at.join('\u0000')))
+    .map(({ meantKey: _meantKey, isMissing: _isMissing, ...finding }) => finding);
+}
+
+interface SchemaFinding extends ScenarioFinding {
+  /** For an unknown key: the known key that was probably intended. */
+  readonly meantKey?: string | null;
+  readonly isMissing?: boolean;
+}
+
+function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: readonly PropertyKey[]): SchemaFinding[] {
+  const path = [...base, ...issue.path];
+  if (issue.code === 'unrecognized_keys') {
+    const known = keysAt(schema, issue.path);
+    return issue.keys.map((key) => ({
+      path: [...path, key],
+      part: 'key',
+      code: 'QUILT_SCENARIO_UNKNOWN_KEY',
+      message: 'is not a known key here',
+      ...adviceForKey(
+        key,
+        // Another member of a union may accept the key, but suggesting it would not help.
+        known.filter((each) => each !== key),
+      ),
+    }));
+  }
+  if (issue.code === 'invalid_union') {
+    const best = closest(issue.errors, valueAt(value, issue.path));
+    if (best !== null)
+      return best.flatMap((inner) => findingsOfIssue({ ...inner, path: [...issue.path, ...inner.path] }, schema, value, base));
+    return [
+      unionFinding(path, 'options' in issue ? (issue.options ?? []).map(String) : wantedBy(issue.errors), valueAt(value, issue.path)),
+    ];
+  }
+  if (issue.code === 'invalid_key') {
+    const [reason] = issue.issues;
+    const hint = nameHint(String(path.at(-1)));
+    const message = reason?.message ?? 'is not a valid name';
+    return [{ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message, ...(hint === undefined ? {} : { hint }) }];
+  }
+  const found = valueAt(value, issue.path);
+  if (issue.code === 'invalid_type' && found === undefined) {
+    return [
+      { path, part: 'key', code: 'QUILT_SCENARIO_MISSING', message: `is missing: it must be ${article(issue.expected)}`, isMissing: true },
+    ];
+  }
+  if (issue.code === 'invalid_type' && issue.expected === 'string' && typeof found === 'number' && looksLikeDuration(path))
+    return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) }];
+  const hint = issue.code === 'custom' ? hintOf(issue.params) : hintFor(issue, found, path);
+  const code = issue.code === 'invalid_type' ? 'QUILT_SCENARIO_TYPE' : 'QUILT_SCENARIO_VALUE';
+  return [
+    {
+      path,
+      part: 'value',
+      code,
+      isMissing: found === undefined && issue.code === 'custom',
+      message: messageOf(issue, found),
+      ...(hint === undefined ? {} : { hint }),
+    },
+  ];
+}
+
+const QUOTE_IT = 'quote it: ';
+
+/** YAML reads 0049171 as 49171, so the hint must quote the original spelling, or the user would dial another number. */
+export function asSpelled(finding: ScenarioFinding, spelling: string | undefined): ScenarioFinding {
+  if (spelling === undefined || !finding.hint?.startsWith(QUOTE_IT)) return finding;
+  return { ...finding, hint: `${QUOTE_IT}'${spelling}'` };
+}
+
+/** Suggests `token` for `$token`. */
+function nameHint(key: string): string | undefined {
+  const name = key.replace(/[^\w-]+/g, '_').replace(/^[^A-Za-z]+|_+$/g, '');
+  return name === '' || name === key ? undefined : `use ${name}`;
+}
+
+/** Hints for the key names that other tools use. */
+const FOREIGN_KEY_HINTS: Readonly<Record<string, readonly [known: string, here: string]>> = {
+  body: ['json', 'json, text or form'],
+  data: ['json', 'json, text or form'],
+  verb: ['method', 'method'],
+  get: ['url', 'url'],
+  post: ['url', 'url, and method: POST'],
+  vus: ['endpoints', 'endpoints'],
+  users: ['endpoints', 'endpoints'],
+  duration: ['shape', 'shape: [{ step: 100%, for: 30s }]'],
+  stages: ['shape', 'shape: [{ ramp: 100%, over: 1m }, { hold: 5m }]'],
+  setup: ['groups', 'meetings.provision for requests before the run, or behavior.before for each endpoint'],
+  teardown: ['groups', 'meetings.teardown for requests after the run, or behavior.after for each endpoint'],
+  thinkTime: ['think', 'think'],
+  sleep: ['think', 'think'],
+  fastStart: ['fastConnect', 'fastConnect'],
+  h245Tunneling: ['tunnelling', 'tunnelling'],
+  gatekeeper: ['fastConnect', 'register: { gatekeeper: HOST }'],
+  alias: ['register', 'from'],
+  password: ['register', 'auth: { password: ... }'],
+};
+
+/** Keys that belong under `load` but are often written next to it. */
+const LOAD_KEY_EXAMPLES: Readonly<Record<string, string>> = {
+  count: 'endpoints: 50',
+  endpoints: 'endpoints: 50',
+  users: 'endpoints: 50',
+  vus: 'endpoints: 50',
+  rate: 'rate: 10',
+};
+
+/** Returns the known key that is closest under either of its names. */
+function nearestKey(key: string, known: readonly string[]): string | null {
+  const near = nearest(key, [...new Set([...known.map(standardKey), ...known])]);
+  return known.find((each) => each === near || standardKey(each) === near) ?? null;
+}
+
+export function hintForKey(key: string, known: readonly string[]): string {
+  const near = nearestKey(key, known);
+  return foreignKeyHint(key, known) ?? (near === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(near)}?`);
+}
+
+function adviceForKey(key: string, known: readonly string[]): Pick<SchemaFinding, 'hint' | 'meantKey'> {
+  return { hint: hintForKey(key, known), meantKey: foreignKeyHint(key, known) === null ? nearestKey(key, known) : null };
+}
+
+function foreignKeyHint(key: string, known: readonly string[]): string | null {
+  // `{ endpoints: 1,000 }` has a key 000.
+  if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
+  if (known.includes('load') && Object.hasOwn(LOAD_KEY_EXAMPLES, key))
+    return `it belongs under load: { ${LOAD_KEY_EXAMPLES[key]}, shape: ... }`;
+  const habit = FOREIGN_KEY_HINTS[key];
+  return habit !== undefined && known.includes(habit[0]) ? `the equivalent is ${habit[1]}` : null;
+}
+
+function messageOf(issue: Issue, found: unknown): string {
+  switch (issue.code) {
+    case 'invalid_type':
+      return `must be ${article(issue.expected)}, not ${kindOf(found)}`;
+    case 'too_small':
+      return tooSmallOrBig('at least', 'more than', issue.minimum, issue.inclusive === true, issue.origin);
+    case 'too_big':
+      return tooSmallOrBig('at most', 'less than', issue.maximum, issue.inclusive === true, issue.origin);
+    case 'invalid_value':
+      return `must be ${issue.values.map(String).join(' or ')}, not ${kindOf(found)}`;
+    default:
+      return issue.message;
+  }
+}
+
+function tooSmallOrBig(inclusive: string, exclusive: string, limit: number | bigint, isInclusive: boolean, origin: string): string {
+  const amount = `${isInclusive ? inclusive : exclusive} ${limit}`;
+  if (origin === 'string') return limit === 1 ? 'must not be empty' : `must have ${amount} characters`;
+  if (origin === 'array') return `must have ${amount} ${limit === 1 ? 'entry' : 'entries'}`;
+  return `must be ${amount}`;
+}
+
+function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): string | undefined {
+  if (issue.code === 'invalid_value' && typeof found === 'string') {
+    return typoHint(found, issue.values.map(String));
+  }
+  if (issue.code === 'invalid_type' && issue.expected === 'string' && (typeof found === 'number' || typeof found === 'boolean')) {
+    if (looksLikeDuration(path)) return 'write a duration such as 10s';
+    return percentageHint(found, path) ?? `${QUOTE_IT}'${String(found)}'`;
+  }
+  if (issue.code === 'invalid_type' && issue.expected === 'object') return SHORTEST_MAPS.get(path.at(-1));
+  return undefined;
+}
+
+/** Hints for maps that are often mistakenly written as a single value. */
+const SHORTEST_MAPS = new Map<unknown, string>([
+  ['register', 'write register: {}, or remove it'],
+  ['pin', "write pin: { digits: '1234#' }"],
+]);
+
+/** Keys that hold durations, where a bare number needs a unit rather than quotes. */
+const durationKeys =
+  /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
+const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
+
+const unitlessDuration = (found: number): Pick<ScenarioFinding, 'message' | 'hint'> => ({
+  message: `must be a duration, not ${found}`,
+  hint: `add a unit: ${found}s`,
+});
+
+const percentageHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
+  typeof found === 'number' && /^(share|loss|reorder|duplicate|cut)$/.test(String(path.at(-1)))
+    ? 'write it as a percentage: 2%'
+    : undefined;
+
+function hintOf(params: Record<string, unknown> | undefined): string | undefined {
+  return typeof params?.hint === 'string' ? params.hint : undefined;
+}
+
+/** Returns the issues of the union member that was probably intended, or null if the value has the type of none of them. */
+function closest(errors: readonly (readonly Issue[])[], value: unknown): readonly Issue[] | null {
+  const candidates = errors.filter((issues) => isOfKind(issues, value)).map((issues) => ({ issues, cost: costOf(issues, value) }));
+  const best = candidates.sort((a, b) => a.cost - b.cost)[0]?.issues ?? null;
+  // A misspelled key is the cause. The missing key is only a consequence.
+  const unknown = best?.filter((issue) => issue.code === 'unrecognized_keys') ?? [];
+  return unknown.length > 0 ? unknown : best;
+}
+
+function isOfKind(issues: readonly Issue[], value: unknown): boolean {
+  return issues.every((issue) => {
+    if (issue.path.length > 0) return true;
+    if (issue.code === 'invalid_union') return closest(issue.errors, value) !== null;
+    return issue.code !== 'invalid_type' && issue.code !== 'invalid_value';
+  });
+}
+
+/** Ranks members by unknown keys first, and then by the number of issues. */
+function costOf(issues: readonly Issue[], value: unknown): number {
+  let cost = issues.length;
+  for (const issue of issues) {
+    if (issue.code === 'unrecognized_keys') cost += 10 * issue.keys.length;
+    else if (issue.code === 'invalid_type' && valueAt(value, issue.path) === undefined) cost += 5;
+  }
+  return cost;
+}
+
+function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], found: unknown): ScenarioFinding {
+  const wanted = [...new Set(allowed)];
+  const [list, key] = path.slice(-2);
+  // `captures: { text: true }` specifies a source but no name.
+  const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
+  if (typeof found === 'number' && wanted.includes('text') && looksLikeDuration(path))
+    return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) };
+  const hint = isUnnamed
+    ? `name it: NAME: { ${String(key)}: ... }`
+    : typeof found === 'string'
+      ? typoHint(found, wanted)
+      : typeof found === 'number' && wanted.join() === 'text,a list'
+        ? `${QUOTE_IT}'${found}'`
+        : percentageHint(found, path);
+  const message = `must be ${wanted.join(' or ') || 'something else'}, not ${kindOf(found)}`;
+  return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
+}
+
+/** Returns what each member of a union would have accepted in place of the whole value. */
+function wantedBy(errors: readonly (readonly Issue[])[]): string[] {
+  return errors.flat().flatMap((issue) => {
+    if (issue.path.length > 0) return [];
+    if (issue.code === 'invalid_type') return [article(issue.expected)];
+    if (issue.code === 'invalid_value') return issue.values.map(String);
+    return issue.code === 'invalid_union' ? wantedBy(issue.errors) : [];
+  });
+}
+
+function typoHint(found: string, known: readonly string[]): string | undefined {
+  const near = nearest(found, known);
+  return near === null ? undefined : `did you mean ${near}?`;
+}
+
+const articles: Readonly<Record<string, string>> = {
+  object: 'a map of keys',
+  record: 'a map of names',
+  array: 'a list',
+  tuple: 'a list',
+  string: 'text',
+  number: 'a number',
+  int: 'a whole number',
+  boolean: 'true or false',
+  nonoptional: 'given',
+};
+const article = (expected: string): string => articles[expected] ?? expected;
+
+export function kindOf(value: unknown): string {
+  if (value === undefined) return 'nothing';
+  if (value === null) return 'empty';
+  if (Array.isArray(value)) return 'a list';
+  if (typeof value === 'object') return 'a map';
+  if (typeof value === 'string') return `'${value.length > 40 ? `${value.slice(0, 40)}...` : value}'`;
+  return String(value);
+}
+
+export function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  let at = value;
+  for (const step of path) {
+    if (at === null || typeof at !== 'object' || !Object.hasOwn(at, step)) return undefined;
+    at = (at as Record<PropertyKey, unknown>)[step];
+  }
+  return at;
+}
+
+interface Definition {
+  readonly type: string;
+  readonly shape?: Readonly<Record<string, ZodType>>;
+  readonly innerType?: ZodType;
+  readonly in?: ZodType;
+  readonly element?: ZodType;
+  readonly valueType?: ZodType;
+  readonly items?: readonly ZodType[];
+  readonly options?: readonly ZodType[];
+  /** Set for a recursive (lazy) schema. */
+  readonly getter?: () => ZodType;
+}
+
+/** Returns the keys that a schema accepts at a path, looking through wrappers and all members of a union. */
+export function keysAt(schema: ZodType, path: readonly PropertyKey[]): string[] {
+  const definition = schema._zod.def as unknown as Definition;
+  const inner = definition.innerType ?? definition.in ?? definition.getter?.();
+  if (inner !== undefined) return keysAt(inner, path);
+  if (definition.options !== undefined) return [...new Set(definition.options.flatMap((option) => keysAt(option, path)))];
+  const [step, ...rest] = path;
+  if (step === undefined) return Object.keys(definition.shape ?? {});
+  const next = definition.shape?.[String(step)] ?? definition.element ?? definition.valueType ?? definition.items?.[Number(step)];
+  return next === undefined ? [] : keysAt(next, rest);
+}

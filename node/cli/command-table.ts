@@ -1,0 +1,44 @@
+// The table of CLI commands. Each is a file in node/cli/commands/ that is loaded on demand, to keep startup fast.
+// `completion` is not listed because it reads this table; main.ts adds it.
+
+import type { Command } from 'commander';
+
+export interface CommandEntry {
+  readonly about: string;
+  readonly load: () => Promise<CommandModule>;
+}
+
+export interface CommandModule {
+  /** Resolves to the exit code. */
+  readonly run: (argv: readonly string[]) => Promise<number>;
+  /** Returns the command's definition without running it. */
+  readonly command: () => Command;
+}
+
+export const commandTable: Readonly<Record<string, CommandEntry>> = {
+  run: { about: 'run a load test on this machine', load: () => import('./commands/run.ts') },
+  join: { about: 'add this machine to a swarm, before or during a run', load: () => import('./commands/join.ts') },
+  scout: { about: 'monitor a host under test and inject faults on it', load: () => import('./commands/scout.ts') },
+  seed: { about: 'start a swarm and print the ticket for joining it', load: () => import('./commands/seed.ts') },
+  status: { about: 'show the status of a swarm', load: () => import('./commands/status.ts') },
+  logs: { about: "print the last lines of a node's log", load: () => import('./commands/logs.ts') },
+  stop: { about: 'stop a run gracefully', load: () => import('./commands/stop.ts') },
+  scale: { about: 'change the number of virtual users during a run', load: () => import('./commands/scale.ts') },
+  break: { about: 'inject a fault during a run', load: () => import('./commands/break.ts') },
+  heal: { about: 'undo injected faults', load: () => import('./commands/heal.ts') },
+  plan: { about: 'preview how the load would be distributed', load: () => import('./commands/plan.ts') },
+  validate: { about: 'check scenario files for errors', load: () => import('./commands/validate.ts') },
+  new: { about: 'create a scenario from a template or a recording', load: () => import('./commands/new.ts') },
+  report: { about: 'print the summary of a run and write its HTML report', load: () => import('./commands/report.ts') },
+  compare: { about: 'compare runs and detect regressions', load: () => import('./commands/compare.ts') },
+  trend: { about: 'find the builds at which results changed', load: () => import('./commands/trend.ts') },
+  size: { about: 'find the highest load that passes the thresholds', load: () => import('./commands/size.ts') },
+  baseline: { about: 'save, list or remove baselines for comparisons', load: () => import('./commands/baseline.ts') },
+  launch: { about: 'run a load test on temporary cloud instances', load: () => import('./commands/launch.ts') },
+  reap: { about: 'terminate cloud instances left over from launch', load: () => import('./commands/reap.ts') },
+  bundle: { about: 'create a self-contained archive for other machines', load: () => import('./commands/bundle.ts') },
+  console: { about: 'serve the web console to start and watch runs', load: () => import('./commands/console.ts') },
+  target: { about: 'start a mock conferencing service to test against', load: () => import('./commands/target.ts') },
+  prices: { about: 'show cloud instance prices and their age', load: () => import('./commands/prices.ts') },
+  doctor: { about: 'check this machine for missing programs and limits', load: () => import('./commands/doctor.ts') },
+};

@@ -1,0 +1,101 @@
+// `quilt-swarm break NAME|TYPE`: injects a fault into a running test, regardless of the steady state. The fault is
+// either a named one from the scenario or a new one in scenario syntax. The command reports each host's result and
+// exits with 104 if none applied it. The fault heals automatically, even if the command is interrupted. Without
+// arguments, it lists the available faults.
+
+import { Command } from 'commander';
+import { err, print } from '../../adapters/terminal.ts';
+import { formatDuration } from '../../base/duration.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import { isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { BreakRequest } from '../../plan/fault-format.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { buildBreakCommand, exampleText, makeCommandId } from '../../app/faults/fault-commands.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
+import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
+import { table } from '../../app/plan/plan-view.ts';
+import { stateOfInjection } from '../../app/faults/injection-view.ts';
+
+interface Flags extends Pick<BreakRequest, 'for' | 'where' | 'pick'> {
+  readonly wait?: boolean;
+  readonly run?: string;
+  readonly key?: string;
+}
+
+async function list(where: string | undefined): Promise<void> {
+  const target = await findTarget(where);
+  const status = target.ok ? await queryNode<StatusView>(target.value, { ask: 'status' }) : target;
+  if (target.ok) await target.value.close();
+  if (!status.ok && where !== undefined) return finishWithProblems(status.problems);
+  const types = [...(await loadFaultTypes()).values()];
+  const width = Math.max(...types.map(({ type }) => type.length)) + 2;
+  for (const type of types) print(`${type.type.padEnd(width)}${type.summary}  (e.g. ${shellJoin(exampleText(type))})`);
+  const injections = status.ok ? (status.value.plays ?? []) : [];
+  const rows = injections.map((injection) => [injection.name, stateOfInjection(injection), `${injection.type}: ${injection.text}`]);
+  if (rows.length > 0) for (const line of ['', ...table(['fault of this run', 'state', 'what'], rows)]) print(line);
+}
+
+async function injectFault(target: ControlTarget, request: BreakRequest, { key, wait = false }: Flags): Promise<void> {
+  const id = makeCommandId();
+  const types = await loadFaultTypes();
+  const given = await sendOperatorCommand(target, key, (status) => buildBreakCommand(status, id, request, types));
+  if (!given.ok) return finishWithProblems(given.problems);
+  err(`run ${given.value.runId}: requested fault ${request.fault}`);
+  const isOver = ({ dueSwarmMs, hosts }: Injection): boolean =>
+    dueSwarmMs !== null && !hosts.some(wait ? isInjectionOpen : ({ state }) => state === 'cued');
+  const { plays: injections, unknown } = await followInjections(target, {
+    ids: [id],
+    isOver,
+    moreMs: ([injection]) => (wait ? (injection?.forMs ?? 0) : 0),
+  });
+  const [injection] = injections;
+  if (injection !== undefined && stateOfInjection(injection) === 'stuck') return finish('faultNotReverted');
+  if (injection === undefined || unknown !== null) {
+    const hint = 'any applied fault heals automatically; check its state with quilt-swarm status';
+    return finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown ?? 'the command was not accepted', hint }]);
+  }
+  if (!wasApplied(injection))
+    return finishWithProblems([
+      { code: 'QUILT_FAULT_REFUSED', message: `${injection.name}: ${injection.skipped?.why ?? 'no host has applied it'}` },
+    ]);
+  if (injection.forMs > 0 && injection.hosts.some(isInjectionOpen))
+    print(
+      `${injection.text}, for ${formatDuration(injection.forMs)}; to end it early: ${shellJoin('quilt-swarm', 'heal', injection.name)}`,
+    );
+}
+
+async function breakAction(fault: string | undefined, options: string | undefined, flags: Flags, cli: Command): Promise<void> {
+  if (fault === undefined && (flags.for ?? flags.where ?? flags.pick) !== undefined) cli.error("error: missing required argument 'fault'");
+  if (fault === undefined) return list(flags.run);
+  const target = await findTarget(flags.run);
+  if (!target.ok) return finishWithProblems(target.problems);
+  await injectFault(target.value, { fault, options, for: flags.for, where: flags.where, pick: flags.pick }, flags);
+  await target.value.close();
+}
+
+const EXAMPLES = `
+Examples:
+  quilt-swarm break zookeeper-gone
+  quilt-swarm break dependency redis --for 30s --where role=api --pick 50%
+  quilt-swarm break blip '{ between: [a, b] }' --for 5s`;
+
+export function command(): Command {
+  return new Command('break')
+    .description('inject a fault during a run')
+    .argument('[fault]', 'name of a fault in the scenario, or a fault type; omit it to list both')
+    .argument('[fault-options]', 'options of the fault type as YAML, written as in a scenario')
+    .option('--for <duration>', 'duration of the fault, e.g. 30s or 2m')
+    .option('--where <NAME=VALUE>', 'select only hosts with this label; repeatable', nameValue)
+    .option('--pick <hosts>', 'how many matching hosts to affect: one, all, 2, 50% (default: one; all for client-side faults)')
+    .option('--wait', 'wait until the fault has ended')
+    .addOption(runOption())
+    .addOption(keyOption())
+    .addHelpText('after', EXAMPLES)
+    .action(breakAction);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

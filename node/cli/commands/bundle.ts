@@ -1,0 +1,75 @@
+// `quilt-swarm bundle`: packs the build, the Node runtime and any simulator builds for machines without quilt-swarm,
+// and prints the archive's hash. `launch` packs automatically; this command is for object stores, images and manually
+// prepared machines.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { Command } from 'commander';
+import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
+import { childEnvironment } from '../../adapters/environment.ts';
+import { out, print } from '../../adapters/terminal.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { entryPaths } from '../../app/entry-paths.ts';
+import { openExtras, withOption } from '../../app/options/extras.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+
+interface Flags {
+  readonly out: string;
+  readonly with: readonly string[];
+  readonly json?: boolean;
+}
+
+/**
+ * Returns a build of the running program: the one that this process was started from, or a fresh build of the sources
+ * in `scratchFolder`, because an existing build may be stale. Fails with QUILT_BUNDLE_BUILD and the build's output.
+ */
+export function builtProgram(scratchFolder: string): Result<string> {
+  const beside = dirname(entryPaths().node);
+  if (existsSync(join(beside, 'worker.mjs'))) return ok(beside);
+  const distFolder = join(scratchFolder, 'dist');
+  const built = spawnSync(process.execPath, [join(dirname(beside), 'tools', 'build.ts'), '--out', distFolder], {
+    encoding: 'utf8',
+    env: childEnvironment(),
+  });
+  if (built.status === 0) return ok(distFolder);
+  const message = `the program could not be built: ${built.stderr.trim() || built.error?.message}`;
+  return fail({ code: 'QUILT_BUNDLE_BUILD', message, hint: 'install the build dependencies with npm ci' });
+}
+
+async function bundle(flags: Flags): Promise<void> {
+  const runtime = chooseRuntime();
+  if (!runtime.ok) return finishWithProblems(runtime.problems);
+  const extras = await openExtras(flags.with);
+  if (!extras.ok) return finishWithProblems(extras.problems);
+  const scratch = mkdtempSync(join(tmpdir(), 'quilt-build-'));
+  try {
+    const built = builtProgram(scratch);
+    const packed = built.ok
+      ? await packProgram({ distFolder: built.value, runtimePath: runtime.value, extras: extras.value.parts, outPath: flags.out })
+      : built;
+    if (!packed.ok) return finishWithProblems(packed.problems);
+    printBundle(packed.value, flags.json === true);
+  } finally {
+    extras.value.close();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+function printBundle({ path, sha256, sizeBytes }: ProgramBundle, isJson: boolean): void {
+  if (isJson) out(JSON.stringify({ path, sha256, sizeBytes }));
+  else print(`${path}  ${(sizeBytes / 1e6).toFixed(1)} MB  for ${process.platform}-${process.arch}  sha256 ${sha256}`);
+}
+
+export function command(): Command {
+  return new Command('bundle')
+    .description('create a self-contained archive of quilt-swarm, Node.js and any --with folders')
+    .option('--out <file>', 'path of the archive', 'quilt-swarm.tar.gz')
+    .addOption(withOption())
+    .option('--json', 'print the path, hash and size as JSON')
+    .action(bundle);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

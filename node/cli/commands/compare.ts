@@ -1,0 +1,141 @@
+// `quilt-swarm compare FIRST SECOND...` shows what changed between the first run, or a named baseline, and each other
+// run, and whether the change is statistically significant (results/compare/runs.ts). Without a budget, the exit code
+// only indicates whether the runs could be compared. With --max-worse or --budget, the command is a regression gate
+// (results/compare/evaluate.ts).
+
+import { Command } from 'commander';
+import { renderComparison } from '../../results/render/terminal/comparison.ts';
+import { columns, isTty, out, write } from '../../adapters/terminal.ts';
+import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import { junitComparison } from '../../results/outputs/junit.ts';
+import { markdownComparison } from '../../results/outputs/markdown.ts';
+import { openSummaryFile } from '../../results/outputs/summary-file.ts';
+import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
+import type { ComparedRun } from '../../results/compare/runs.ts';
+import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { comparePage, type EvaluatedRun } from '../../results/render/html/compare-page.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
+import { withBaselineStore } from '../../app/history/baseline-store.ts';
+import { LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { allOf, evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
+import { collect, type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
+import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { secretsOf } from '../../app/report/reproduction.ts';
+import { readStartRecord } from '../../app/report/start-record.ts';
+
+interface Flags extends GateFlags {
+  readonly out: readonly string[];
+  readonly json?: boolean;
+  readonly color: boolean;
+}
+
+interface Compared {
+  readonly first: ComparedRun;
+  readonly others: readonly EvaluatedRun[];
+}
+
+/** Limited by the number of chart colors. */
+const RUNS_MAX = 6;
+
+/** Merges the budget verdicts of all runs. A regression takes precedence over a run that cannot be evaluated. */
+function mergeBudgetVerdicts(others: readonly EvaluatedRun[]): BudgetVerdict {
+  const named = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
+  const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
+  return {
+    exit: exits.includes('thresholdFailed') ? 'thresholdFailed' : (exits[0] ?? 'pass'),
+    obstacles: others.flatMap(({ label, budget }) => budget?.obstacles.map((text) => named(label, text)) ?? []),
+    results: others.flatMap(({ label, budget }) => budget?.results.map((result) => ({ ...result, what: named(label, result.what) })) ?? []),
+  };
+}
+
+const OUTPUT_RENDERERS: Readonly<Record<string, (compared: Compared) => string>> = {
+  html: ({ first, others }) => comparePage(first, others),
+  junit: ({ others }) => junitComparison(others[0]!.summary, mergeBudgetVerdicts(others)),
+  md: ({ first, others }) =>
+    others.map((other) => markdownComparison({ ...other, first: first.summary, second: other.summary })).join('\n'),
+};
+
+function openFile(text: string, isGate: boolean): Result<(compared: Compared) => void> {
+  const [, name = text, path = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
+  const textOf = Object.hasOwn(OUTPUT_RENDERERS, name) ? OUTPUT_RENDERERS[name] : undefined;
+  if (textOf === undefined)
+    return fail({
+      code: 'QUILT_OUT',
+      message: `--out ${name}: compare does not support this output`,
+      hint: suggestion(name, Object.keys(OUTPUT_RENDERERS)),
+    });
+  if (name === 'junit' && !isGate)
+    return fail({ code: 'QUILT_OUT', message: '--out junit: a budget is required', hint: 'add --max-worse 10%' });
+  const opened = openSummaryFile(name, path);
+  return opened.ok ? ok((compared) => opened.value(textOf(compared))) : opened;
+}
+
+async function readRuns(named: readonly string[], flags: Flags): Promise<Result<readonly ComparedRun[]>> {
+  const { baseline } = flags;
+  const [place = LATEST_RUN, ...more] = named;
+  const runs: Result<ComparedRun>[] = [];
+  if (baseline !== undefined)
+    runs.push(await withBaselineStore(flags, readStartRecord(place)?.scenario, (shelf) => readBaseline(shelf, baseline)));
+  for (const where of [place, ...more]) runs.push(await readRun(where, flags));
+  return allOf(runs);
+}
+
+/** Includes the summaries exactly as they were recorded. */
+function jsonOf(runs: readonly ComparedRun[], others: readonly EvaluatedRun[]): string {
+  const [second, ...more] = others.map(({ budget, comparison }, index) => ({
+    second: runs[index + 1]!.summary,
+    ...(budget === null ? {} : { budget: { exitCode: EXIT[budget.exit], ...budget } }),
+    comparison,
+  }));
+  return JSON.stringify({ first: runs[0]!.summary, ...second, ...(more.length === 0 ? {} : { more }) });
+}
+
+async function compare(cmd: Command): Promise<void> {
+  const flags = cmd.opts<Flags>();
+  const { length } = cmd.args;
+  if (flags.baseline === undefined && length < 2)
+    cmd.error(`error: missing required argument '${length === 0 ? 'first' : 'second'}', or --baseline NAME`);
+  if (length + (flags.baseline === undefined ? 0 : 1) > RUNS_MAX)
+    cmd.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
+  const runs = await readRuns(cmd.args, flags);
+  const allowance = readRegressionLimits(flags);
+  const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));
+  const problems = [runs, allowance, files].flatMap((read) => (read.ok ? [] : read.problems));
+  if (!runs.ok || !allowance.ok || !files.ok) return finishWithProblems(problems);
+  const secrets = cmd.args.length === 0 ? secretsOf(LATEST_RUN) : cmd.args.flatMap(secretsOf);
+  const first = runWithoutSecrets(runs.value[0]!, secrets);
+  const evaluated = await evaluateRuns(first, runs.value.slice(1), allowance.value, secrets);
+  if (!evaluated.ok) return finishWithProblems(evaluated.problems);
+  const others = evaluated.value;
+  if (flags.json) out(jsonOf(runs.value, others));
+  else {
+    const format = { color: wantsColor(flags.color), columns: columns(), isUnlimitedWidth: !isTty() };
+    for (const { summary, budget, comparison } of others)
+      write(`${renderComparison(first.summary, summary, format, budget, comparison).join('\n')}\n`);
+  }
+  for (const writeTo of files.value) writeTo({ first, others });
+  finish(mergeBudgetVerdicts(others).exit);
+}
+
+export function command(): Command {
+  const cmd: Command = new Command('compare')
+    .description(
+      'compare runs and show which differences are statistically significant; with --max-worse or --budget, fail on a regression',
+    )
+    .addArgument(
+      new PathArgument('[first]', 'run folder, STORE#RUN or summary.json; this is the reference run, unless --baseline is given'),
+    )
+    .addArgument(new PathArgument('[second]', `run to compare with the reference (default with --baseline: ${LATEST_RUN})`))
+    .addArgument(new PathArgument('[more...]', 'more runs to compare'))
+    .action(() => compare(cmd));
+  for (const option of [...gateOptions(), ...s3Options()]) cmd.addOption(option);
+  return cmd
+    .option('--out <name=file>', 'also write the comparison to html=FILE, junit=FILE or md=FILE; repeatable', collect, [])
+    .option('--json', 'print the summaries, differences and budget results as JSON')
+    .option('--no-color', 'disable colored output');
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -1,0 +1,123 @@
+// `quilt-swarm console`: serves the web console. With a ticket or a run folder, it watches that swarm, and controls it
+// if it has the operator's key. Without one, it is Catapult, which edits, previews and runs scenarios on this machine.
+// It opens no browser, and listens on loopback unless another address is given with TLS or --insecure.
+
+import { join } from 'node:path';
+import { Command, Option } from 'commander';
+import { createCatapult } from '../../console/server/catapult.ts';
+import { listenToLines } from '../../adapters/line-input.ts';
+import { err, isTty, out } from '../../adapters/terminal.ts';
+import { ok, type Problem } from '../../base/errors.ts';
+import { tlsOf } from '../../app/options/console-listen.ts';
+import { type RunningConsole, startConsole } from '../../console/console-server.ts';
+import { type ControlTarget, findTarget, localTarget } from '../../app/control/control-client.ts';
+import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
+import { keyOption } from '../../app/control/send-command.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+
+interface Flags {
+  readonly listen: { readonly host: string; readonly port: number };
+  readonly host: readonly string[];
+  readonly key?: string;
+  readonly share?: boolean;
+  readonly token?: boolean;
+  readonly operatorToken?: boolean;
+  readonly forget?: boolean;
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly insecure?: boolean;
+}
+
+const PORT = 7717;
+const SESSIONS_PATH = join('.quilt', 'console-sessions.json');
+
+/** Anyone with access to the terminal also saw the first link, so a new one reveals nothing more. */
+const ENTER = 'For a new link, press Enter in the terminal in which the console runs.';
+const RESTART = 'For a new link, restart the console; open pages keep working.';
+
+async function openConsole(where: string | undefined, flags: Flags): Promise<void> {
+  const tls = tlsOf(flags);
+  const watched = where === undefined ? ok(null) : await findTarget(where);
+  const problems: Problem[] = [tls, watched].flatMap((result) => (result.ok ? [] : result.problems));
+  if (!tls.ok || !watched.ok) return finishWithProblems(problems);
+  const catapult = where === undefined ? createCatapult('.') : null;
+  // A start that failed leaves a folder without a node to query.
+  const started = (): string | null => (catapult === null || catapult.started()?.hasFailed === true ? null : catapult.runFolder());
+  const current = (): ControlTarget | null => {
+    const folder = started();
+    return watched.value ?? (folder === null ? null : localTarget(folder));
+  };
+  const isInteractive = isTty() && process.stdin.isTTY === true;
+  const running = await startConsole({
+    host: flags.listen.host,
+    port: flags.listen.port,
+    tls: tls.value,
+    hosts: flags.host,
+    target: current,
+    catapult,
+    where: () => where ?? started(),
+    keyPath: flags.key,
+    sessionsPath: SESSIONS_PATH,
+    forget: flags.forget === true,
+    nextLink: isInteractive ? ENTER : RESTART,
+    // A run folder contains the operator's key; a ticket does not.
+    canSteer: flags.key !== undefined || watched.value === null || watched.value.folder !== null,
+  });
+  if (!running.ok) return finishWithProblems(running.problems);
+  printLinks(running.value, flags);
+  if (isInteractive) err('press Enter for another link');
+  const stopListening = isInteractive ? listenToLines(() => out(running.value.link())) : () => {};
+  await new Promise<void>((resolve) => {
+    for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(name, () => resolve());
+  });
+  stopListening();
+  err('closing the console; any active run continues');
+  await running.value.close();
+  await watched.value?.close();
+  finish('pass');
+}
+
+function printLinks(page: RunningConsole, { share, token, operatorToken }: Flags): void {
+  out(page.link());
+  err('open this link in a browser; it works once and expires in ten minutes');
+  if (share === true) {
+    out(page.shareLink());
+    err('the second link is read-only and can be reused');
+  }
+  if (token === true) {
+    out(page.token('reader'));
+    err('read-only API token, valid for a week: Authorization: Bearer TOKEN');
+  }
+  if (operatorToken === true) {
+    out(page.token('operator'));
+    err('API token that can start and control runs, valid for a week: Authorization: Bearer TOKEN');
+  }
+}
+
+export function command(): Command {
+  return new Command('console')
+    .description('serve the web console to start and watch runs')
+    .addArgument(new PathArgument('[where]', 'run folder or ticket to watch; omit it to run scenarios from the current folder'))
+    .addOption(
+      new Option('--listen <host:port>', 'address to listen on')
+        .argParser(listenArgument)
+        .default({ host: '127.0.0.1', port: PORT }, `127.0.0.1:${PORT}`),
+    )
+    .option(
+      '--host <name>',
+      'hostname that browsers use, if it differs from the listen address; repeatable',
+      (text, all: string[]) => [...all, text],
+      [],
+    )
+    .option('--share', 'also print a read-only link')
+    .option('--token', 'print a read-only API token')
+    .option('--operator-token', 'print an API token that can start and control runs')
+    .option('--forget', 'revoke all existing sessions, links and tokens')
+    .option('--tls-cert <file>', 'TLS certificate, needed to listen on a non-loopback address')
+    .option('--tls-key <file>', 'TLS private key')
+    .option('--insecure', 'allow a non-loopback address without TLS')
+    .addOption(keyOption())
+    .action(openConsole);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

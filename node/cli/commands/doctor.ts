@@ -1,0 +1,156 @@
+// `quilt-swarm doctor`: checks this machine's prerequisites and shows the impact of each missing one. `--install`
+// installs missing Debian packages if it can (as root, with apt-get) and otherwise lists them. `--cloud` checks a
+// provider instead (clouds.ts), `--scout` a host under test (scout.ts) and `--source` metric sources
+// (sources.ts); `--artifacts` also checks an artifact store.
+//
+// Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
+
+import { spawnSync } from 'node:child_process';
+import { Command, Option } from 'commander';
+import { childEnvironment, isCi } from '../../adapters/environment.ts';
+import { err, out, print } from '../../adapters/terminal.ts';
+import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from '../../app/options/artifact-store.ts';
+import { examineClouds, isBroken, minimumPermissionsText, showClouds } from '../../app/doctor/clouds.ts';
+import { type DoctorFinding, findExecutable, runDoctorChecks } from '../../app/doctor/checks.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { aliased } from '../../app/options/flag-aliases.ts';
+import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
+
+const installMinutesMax = 5;
+
+function aptGet(...args: string[]): boolean {
+  // On a fresh machine, another package manager may hold the lock for minutes, so wait for it.
+  const all = ['-o', 'DPkg::Lock::Timeout=600', '-y', '-q', ...args];
+  err(`doctor: apt-get ${all.join(' ')}`);
+  const { status } = spawnSync('apt-get', all, {
+    stdio: ['ignore', 2, 2],
+    env: childEnvironment({ DEBIAN_FRONTEND: 'noninteractive' }),
+    timeout: installMinutesMax * 60_000,
+  });
+  return status === 0;
+}
+
+/** Whether apt has an installation candidate for every package. A fresh container has no package lists. */
+function areKnownToApt(names: readonly string[]): boolean {
+  const { stdout } = spawnSync('apt-cache', ['policy', ...names], { encoding: 'utf8', env: childEnvironment({ LC_ALL: 'C' }) });
+  return (stdout ?? '').match(/Candidate: (?!\(none\))/g)?.length === names.length;
+}
+
+/** Skips man pages on a single-use test machine, because indexing them takes longer than installing most packages. */
+const withoutManuals = ['-o', 'Dpkg::Options::=--path-exclude=/usr/share/man/*'];
+
+/** Installs the packages of missing components. After a failure, the findings still show the component as missing. */
+function install(missing: readonly DoctorFinding[], isForOneRun: boolean): void {
+  const packages = [...new Set(missing.flatMap(({ debianPackage }) => debianPackage?.split(' ') ?? []))];
+  if (packages.length === 0) return;
+  if (findExecutable('apt-get') === undefined || process.getuid?.() !== 0) {
+    err(`doctor: cannot install here (needs root and apt-get): ${packages.join(' ')}`);
+    return;
+  }
+  if (!areKnownToApt(packages)) aptGet('update');
+  const how = ['--no-install-recommends', ...(isForOneRun ? withoutManuals : [])];
+  if (!aptGet('install', ...how, ...packages)) err(`doctor: apt-get could not install ${packages.join(' ')}`);
+}
+
+function stateOf({ isOk, isRequired }: DoctorFinding): string {
+  if (isOk) return 'ok';
+  return isRequired ? 'BROKEN' : 'missing';
+}
+
+function hintOf({ debianPackage, remedy }: DoctorFinding): string {
+  return debianPackage === undefined ? (remedy ?? '') : `quilt-swarm doctor --install (Debian package ${debianPackage})`;
+}
+
+function show(findings: readonly DoctorFinding[]): void {
+  for (const finding of findings) {
+    print(`${stateOf(finding).padEnd(8)}${finding.name.padEnd(12)}${finding.detail}`);
+    if (finding.isOk) continue;
+    print(`${''.padEnd(20)}impact: ${finding.cost}`);
+    print(`${''.padEnd(20)}fix:    ${hintOf(finding)}`);
+  }
+  const broken = findings.filter(({ isOk, isRequired }) => !isOk && isRequired);
+  const missing = findings.filter(({ isOk, isRequired }) => !isOk && !isRequired);
+  print('');
+  if (broken.length > 0) print(`broken: ${broken.map(({ name }) => name).join(', ')}; quilt-swarm cannot run here until that is fixed`);
+  else if (missing.length > 0) print(`ready; optional components are missing: ${missing.map(({ name }) => name).join(', ')}`);
+  else print('ready; nothing is missing');
+}
+
+interface Options extends Omit<ArtifactFlags, 'artifactsEvery'>, SourceFlags {
+  readonly install?: boolean;
+  readonly forTests?: boolean;
+  readonly json?: boolean;
+  readonly rights?: boolean;
+  readonly scout?: string | true;
+  readonly cloud: readonly string[];
+}
+
+async function doctorClouds({ cloud, rights, json }: Options): Promise<void> {
+  if (rights === true) {
+    const text = await minimumPermissionsText(cloud);
+    return text.ok ? out(text.value) : finishWithProblems(text.problems);
+  }
+  const examined = await examineClouds(cloud);
+  if (!examined.ok) return finishWithProblems(examined.problems);
+  if (json === true) out(JSON.stringify(examined.value, null, 2));
+  else showClouds(examined.value);
+  finish(examined.value.some(isBroken) ? 'internalFault' : 'pass');
+}
+
+async function doctor(options: Options): Promise<void> {
+  if (options.cloud.length > 0) return doctorClouds(options);
+  if (options.scout !== undefined) {
+    const { doctorScout } = await import('../../app/doctor/scout.ts');
+    return doctorScout(options.scout === true ? undefined : options.scout, options.json === true);
+  }
+  if (options.source !== undefined || options.sources !== undefined) {
+    const { doctorSources } = await import('../../app/report/sources.ts');
+    return doctorSources(options, options.json === true);
+  }
+  const forTests = options.forTests === true;
+  let findings = await runDoctorChecks(forTests);
+  if (options.install === true && findings.some(({ isOk }) => !isOk)) {
+    install(
+      findings.filter(({ isOk }) => !isOk),
+      forTests && isCi(),
+    );
+    findings = await runDoctorChecks(forTests);
+  }
+  const isReady = findings.every(({ isOk, isRequired }) => isOk || !isRequired);
+  const opened = await openWorkingStore({ ...options, artifactsEvery: 0 });
+  const artifacts = opened.ok ? [] : opened.problems;
+  if (options.json === true) out(JSON.stringify({ ready: isReady && opened.ok, parts: findings, artifacts }, null, 2));
+  else show(findings);
+  if (options.json !== true && opened.ok && opened.value !== undefined) print(`the artifact store ${opened.value.store.address} works`);
+  if (!isReady) finish('internalFault');
+  else if (!opened.ok) finishWithProblems(artifacts);
+}
+
+export function command(): Command {
+  const cli = new Command('doctor')
+    .description('check this machine for missing programs and limits, and show which features they affect')
+    .option('--install', 'install missing Debian packages (requires root and apt-get)')
+    .option('--for-tests', 'also check the programs that the test suite of quilt-swarm needs')
+    .option(
+      '--cloud <name>',
+      'check access to a cloud provider instead, as NAME or NAME:REGION; repeatable',
+      (text, all: string[]) => [...all, text],
+      [],
+    )
+    .addOption(
+      aliased(new Option('--permissions', 'with --cloud, print the minimum permissions for launch without contacting the provider')),
+    )
+    .addOption(
+      new Option(
+        '--scout [file]',
+        'check instead which metrics and faults a scout supports on this host, optionally with a scout.yaml',
+      ).conflicts(['cloud', 'install']),
+    )
+    .option('--json', 'print the findings as JSON')
+    .action(doctor);
+  for (const option of [artifactsOption(), ...s3Options()]) cli.addOption(option);
+  for (const option of sourceOptions()) cli.addOption(option.conflicts(['cloud', 'scout', 'install']));
+  return cli;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

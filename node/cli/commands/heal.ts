@@ -1,0 +1,91 @@
+// `quilt-swarm heal [NAME]`: reverts active faults. With a running swarm, it sends an operator command and waits for
+// the hosts' results; the fault schedule continues. Without a swarm, or with --here, it uses this host's journal and
+// needs no key. If anything may be unhealed, it prints the manual recovery commands and exits with 114.
+
+import { existsSync } from 'node:fs';
+import { Command, Option } from 'commander';
+import { err, print } from '../../adapters/terminal.ts';
+import type { Problem } from '../../base/errors.ts';
+import { isInjectionOpen } from '../../faults/scheduler/injections.ts';
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { buildHealCommand, makeCommandId } from '../../app/faults/fault-commands.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
+import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
+import { healHost, journalFolder } from '../../app/faults/host-faults.ts';
+import { hostResultLines } from '../../app/faults/injection-view.ts';
+
+interface Flags {
+  readonly here?: boolean;
+  readonly journal?: string;
+  readonly run?: string;
+  readonly key?: string;
+}
+
+const HEAL_HERE_HINT = 'to heal a host without a swarm or key, run quilt-swarm heal --here on it';
+
+async function healHere(journal?: string): Promise<void> {
+  if (journal !== undefined && !existsSync(journal))
+    return finishWithProblems([
+      { code: 'QUILT_FILE', message: `the folder ${journal} does not exist`, hint: "use the folder from the scout's --journal" },
+    ]);
+  const leftovers = await healHost(journal);
+  if (!leftovers.ok) return finishWithProblems(leftovers.problems, 'faultNotReverted');
+  if (leftovers.value.length === 0) print(`no faults remain on this host, according to the journal ${journal ?? journalFolder()}`);
+  for (const { name, runId, touched, outcome } of leftovers.value) {
+    const result = { state: outcome.is, touched, why: outcome.why ?? '', commands: outcome.is === 'stuck' ? outcome.commands : [] };
+    for (const line of hostResultLines(`${name} of run ${runId}`, result)) print(line);
+    if (outcome.is === 'stuck') finish('faultNotReverted');
+  }
+}
+
+const isInDoubt = ({ state }: InjectionHost): boolean => state !== 'healed' && state !== 'refused';
+/** An instantaneous fault leaves nothing to revert, even on a host that never confirmed it. */
+const mayBeBroken = ({ forMs, hosts }: Injection): boolean =>
+  hosts.some((host) => isInDoubt(host) && (forMs > 0 || host.state !== 'unconfirmed'));
+
+async function healSwarm(target: ControlTarget, name: string | null, key: string | undefined): Promise<void> {
+  const given = await sendOperatorCommand(target, key, (status) => buildHealCommand(status, makeCommandId(), name));
+  if (!given.ok) return finishWithProblems(given.problems);
+  const { runId, plays: before = [] } = given.value;
+  const ids = before.filter((injection) => (name === null || injection.name === name) && mayBeBroken(injection)).map(({ id }) => id);
+  if (ids.length === 0) return print(`run ${runId}: ${name === null ? 'no fault is active' : `${name} is not active`}`);
+  err(`run ${runId}: requested to heal ${name ?? 'everything'}`);
+  const { plays, unknown } = await followInjections(target, { ids, isOver: ({ hosts }) => !hosts.some(isInjectionOpen), isHealing: true });
+  if (unknown !== null) finishWithProblems([{ code: 'QUILT_FAULT_UNKNOWN', message: unknown, hint: HEAL_HERE_HINT }], 'faultNotReverted');
+  else if (plays.some(mayBeBroken)) finish('faultNotReverted');
+}
+
+async function heal(name: string | undefined, flags: Flags, cli: Command): Promise<void> {
+  if (flags.here && name !== undefined) cli.error('error: --here heals all faults on this host and takes no name');
+  if (flags.here) return healHere(flags.journal);
+  const target = await findTarget(flags.run);
+  const status = target.ok ? await queryNode(target.value, { ask: 'status' }) : target;
+  if (target.ok) {
+    if (status.ok) await healSwarm(target.value, name ?? null, flags.key);
+    await target.value.close();
+  }
+  if (status.ok) return;
+  if ((name ?? flags.run) !== undefined)
+    return finishWithProblems(status.problems.map((each): Problem => ({ ...each, hint: HEAL_HERE_HINT })));
+  err('no swarm is running in this folder (select another with --run): healing this host');
+  return healHere();
+}
+
+export function command(): Command {
+  return new Command('heal')
+    .description('undo the active faults of a run, or faults left on this host')
+    .argument('[name]', 'name of the fault to undo (default: all)')
+    .addOption(new Option('--here', 'undo all faults on this host, without contacting a swarm').conflicts('run'))
+    .addOption(
+      new Option('--journal <folder>', 'like --here, for a scout that was started with this --journal folder')
+        .implies({ here: true })
+        .conflicts('run'),
+    )
+    .addOption(runOption())
+    .addOption(keyOption())
+    .action(heal);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

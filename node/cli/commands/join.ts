@@ -1,0 +1,158 @@
+// `quilt-swarm join TICKET`: adds this machine to a swarm as a node, before or during a run, and exits with the swarm's
+// exit code. The ticket can also come from QUILT_TICKET or a file (@FILE), because it contains the swarm key and every
+// local user can read process arguments.
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command, Option } from 'commander';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { environmentVariable } from '../../adapters/environment.ts';
+import { NOTICE_PROVIDERS, type NoticeProvider, watchInterruptionNotices } from '../../adapters/interruption-notice.ts';
+import { err } from '../../adapters/terminal.ts';
+import type { Problem } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import type { MachinePrice } from '../../results/aggregate/spending.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from '../../app/options/artifact-store.ts';
+import { composeNode } from '../../app/compose/compose-node.ts';
+import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
+import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
+import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
+import { openNodeConsole } from '../../console/node-console.ts';
+import { labelOption, machineCores, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
+import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from '../../app/compose/outputs.ts';
+import { ticketArgument } from '../../app/compose/parent-ticket.ts';
+import { programVersion } from '../../app/program-version.ts';
+import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
+
+interface JoinOptions extends ArtifactFlags, ConsoleFlags, OutputFlags {
+  data?: string;
+  label: Record<string, string>;
+  workers?: number;
+  cores?: number;
+  listen: string;
+  announce?: string;
+  usdPerHour?: number;
+  usdPerGb?: number;
+  paidSince?: number;
+  extras?: string;
+  watchNotice?: NoticeProvider;
+  behindNat?: true;
+  asSeed?: true;
+  spare?: true;
+  withParent?: true;
+}
+
+/** Part of the interruption notice period that is reserved for uploading the last windows and artifacts. */
+const NOTICE_RESERVE_MS = 15_000;
+
+function leaveOnNotice(node: NodeProcess, provider: NoticeProvider): () => void {
+  return watchInterruptionNotices({
+    provider,
+    environment: environmentVariable,
+    wallNowMs,
+    after: createRuntimeClock(monotonicNowMs, wallNowMs).after,
+    onNotice({ reason, remainingMs }) {
+      err(`leaving: ${reason}`);
+      node.signal('leave', { reason, graceMsMax: Math.max(0, remainingMs - NOTICE_RESERVE_MS) });
+    },
+  });
+}
+
+/** Artifact problems do not stop the load. The node prints a warning, and the report shows the gap. */
+function warnArtifactsNotStored(problems: readonly Problem[]): void {
+  for (const { message, hint } of problems) err(`artifacts remain on this machine: ${message} (${hint ?? 'the upload will be retried'})`);
+}
+
+async function joinSwarm(argument: string | undefined, options: JoinOptions): Promise<void> {
+  const problems = consoleProblems(options);
+  if (problems.length > 0) return finishWithProblems(problems);
+  const ticket = readTicket(await ticketArgument(argument, options.withParent === true), 'join');
+  if (!ticket.ok) return finishWithProblems(ticket.problems);
+  const { swarmId } = ticket.value;
+  // One folder per process, because a machine may run several nodes of a swarm. With --data, a restarted node keeps its
+  // identity.
+  const dataFolder = options.data ?? join('.quilt', `${swarmId}-${process.pid}`);
+  const cores = options.cores ?? machineCores();
+  const artifacts = await openChosenStore(options);
+  if (!artifacts.ok) warnArtifactsNotStored(artifacts.problems);
+  const outputs = await openOutputs(options, { keepsRun: false });
+  forgetHeaders();
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const composed = await composeNode({
+    ...settingsOf(ticket.value),
+    dataFolder,
+    runFolder: join(dataFolder, 'report'),
+    listen: options.behindNat === true ? [] : [options.listen],
+    announce: options.announce === undefined ? [] : [options.announce],
+    labels: options.label,
+    price: priceOf(options),
+    role: options.asSeed === true ? 'witness' : 'load',
+    cores,
+    workers: options.workers ?? workersFor(cores),
+    isRelayed: options.behindNat === true,
+    // Spot instances of one pool can all be reclaimed together, which could cost the committee its majority.
+    isVoter: options.spare !== true && options.watchNotice === undefined,
+    isPatient: options.asSeed === true || options.withParent === true,
+    version: programVersion(),
+    extrasFolder: options.extras,
+    artifacts: artifacts.ok ? artifacts.value : undefined,
+    outputs: outputs.value,
+  });
+  if (!composed.ok) return finishWithProblems(composed.problems);
+  const { node, exited } = composed.value;
+  if (options.withParent === true) leaveWithParent(node);
+  else leaveOnSignals(node);
+  err(`joining swarm ${swarmId} as ${node.self}; data in ${dataFolder}`);
+  if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
+  if (artifacts.ok) void storeProblems(artifacts.value).then(warnArtifactsNotStored);
+  const watch = watchJoining(composed.value, swarmId);
+  const closeConsole = await openNodeConsole(options, { folder: dataFolder, canSteer: false, print: err });
+  const stopNotices = options.watchNotice === undefined ? () => {} : leaveOnNotice(node, options.watchNotice);
+  const { exit, message } = await exited;
+  stopNotices();
+  await closeConsole();
+  watch.reportLeft({ exit, message });
+  const reportFolder = join(dataFolder, 'report');
+  if (existsSync(join(reportFolder, RUN_FILES.summary))) err(`report: ${shellJoin('quilt-swarm', 'report', reportFolder)}`);
+  finish(exit);
+}
+
+/** Each node reports its own price, so that any coordinator can compute the total. */
+function priceOf({ usdPerHour, usdPerGb, paidSince }: JoinOptions): MachinePrice | null {
+  if (usdPerHour === undefined && usdPerGb === undefined) return null;
+  return { usdPerHour: usdPerHour ?? 0, usdPerGB: usdPerGb ?? 0, paidSinceWallMs: paidSince ?? wallNowMs() };
+}
+
+export function command(): Command {
+  const join = new Command('join')
+    .description('add this machine to a swarm, before or during a run')
+    .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
+    .option('--data <folder>', 'data folder; reuse it to keep the identity of the node across restarts')
+    .addOption(labelOption().default({}))
+    .addOption(workersOption())
+    .option('--cores <count>', 'number of CPU cores that this node may use (default: all)', Number.parseFloat)
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
+    .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
+    .addOption(
+      new Option(
+        '--watch-notice <provider>',
+        'hand over the load and leave on a spot interruption notice from this cloud provider; implies --spare',
+      ).choices(NOTICE_PROVIDERS),
+    )
+    .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
+    .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
+    .option('--spare', 'never choose this node as a voter, e.g. because its machine may disappear')
+    .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
+    .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
+    .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))
+    .option('--with-parent', 'exit when standard input closes; without a ticket, read it from there (used by run)')
+    .action(joinSwarm);
+  for (const option of [...consoleOptions(), ...artifactOptions(), ...outputOptions()]) join.addOption(option);
+  return join;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), withConsoleDefault(argv));

@@ -1,0 +1,372 @@
+// `quilt-swarm launch SCENARIO --on CLOUD:REGION:TYPE=N`: runs a scenario on instances that it provisions at one or
+// more providers. This machine is the operator. Without a committee it is also the seed, and instances connect to it;
+// with one it is an observer and only makes outbound connections.
+//
+// Everything is validated and recorded in the launch journal before any instance is requested. If the launcher dies,
+// `reap` uses the record, and the instances have their kill timers.
+
+import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
+import { bundlePaths } from '../../../bootstrap/bundle/server.ts';
+import { validateParts } from '../../../bootstrap/fleet.ts';
+import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
+import { err } from '../../adapters/terminal.ts';
+import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { builtProgram } from './bundle.ts';
+import { artifactArgs, openWorkingStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
+import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
+import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
+import { withConsoleDefault } from '../../app/options/console-flags.ts';
+import { missingRoles } from '../../app/launch/artifact-role.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
+import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { gateOptions } from '../../app/history/gate-flags.ts';
+import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
+import { committeeRequests, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from '../../app/launch/committee.ts';
+import { confirmCost, costOfLaunch } from '../../app/launch/cost.ts';
+import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
+import { hostArgument, loopbackWarning } from '../../app/launch/host.ts';
+import { committeeOf, hasRemoteInstances, instanceCountOf, layoutLines, layoutOptions, loadOf, planLayout } from '../../app/launch/layout.ts';
+import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
+import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
+import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
+import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
+import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
+import { openNodeConsole } from '../../console/node-console.ts';
+import { joinWithinOption, maxCostOption, runFolderOption } from '../../app/options/node-options.ts';
+import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
+import { headersSet, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { prepareRun } from '../../app/run/prepare-run.ts';
+import { programVersion } from '../../app/program-version.ts';
+import { addRunFlags, startWith } from '../../app/options/run-flags.ts';
+import { runGateOf } from '../../app/history/run-gate.ts';
+import { holdSignals, leaveEarly } from '../../app/signals.ts';
+import { startRunFolder } from '../../app/report/start-record.ts';
+import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
+
+/** `version` is that of the bundled program. This node is built from the same sources and reports the same version. */
+type Program = ProgramBundle & { readonly version: string };
+
+export async function launch(
+  file: string,
+  rawFlags: RawLaunchFlags,
+  extras: Extras,
+  argv: readonly string[],
+  controlled?: ControlledRun,
+): Promise<void> {
+  const prepared = controlled === undefined ? await prepareRun(file, rawFlags, extras) : ok(controlled.prepared);
+  const load = prepared.ok ? await selectInstances(prepared.value, rawFlags) : parseLaunchRequests(rawFlags.on);
+  const layout =
+    prepared.ok && load.ok
+      ? planLayout(controlled?.peak ?? prepared.value, load.value, { ...rawFlags, isLedBySeed: controlled !== undefined })
+      : null;
+  const named = layout?.ok ? layout.value.requests : load.ok ? load.value : [];
+  const clouds = await openClouds(named.map(({ cloud }) => cloud));
+  const foreign = await checkInstancePlatforms(named);
+  const wrong = [...[load, layout, prepared, clouds].flatMap((result) => (result?.ok === false ? result.problems : [])), ...foreign];
+  if (!layout?.ok || !prepared.ok || !clouds.ok || foreign.length > 0) return finishWithProblems([...new Set(wrong)]);
+  const { requests } = layout.value;
+  const isRemote = hasRemoteInstances(requests);
+  const hasCommittee = committeeOf(requests).length > 0;
+  const runtime = chooseRuntime(!isRemote);
+  if (!runtime.ok) return finishWithProblems(runtime.problems);
+  const isOpen = rawFlags.host !== undefined || (isRemote && hasCommittee);
+  const flags: LaunchFlags = { ...rawFlags, meshPort: rawFlags.meshPort ?? (isOpen ? MESH_PORT : 0) };
+  if (isRemote && !isOpen) return finishWithProblems([NO_HOST]);
+  if (isRemote && hasCommittee && !hasTwoPorts(flags)) return finishWithProblems([COMMITTEE_PORTS]);
+  if (isRemote && flags.artifacts?.startsWith('dir:')) return finishWithProblems([REMOTE_ARTIFACTS_FOLDER]);
+  if (sharesPort(requests, flags)) return finishWithProblems([SHARED_PORT]);
+  const gate = await runGateOf(file, flags);
+  if (!gate.ok) return finishWithProblems(gate.problems);
+  const roles = await missingRoles(clouds.value, requests, flags);
+  if (roles.problems.length > 0) return finishWithProblems(roles.problems);
+  const artifacts = await openWorkingStore(flags);
+  if (!artifacts.ok) return finishWithProblems(artifacts.problems);
+  const refused = await validateWithProviders(clouds.value, requests, flags);
+  if (refused.length > 0) return finishWithProblems(refused);
+  for (const note of roles.notes) err(note);
+  const hasCloudInstances = requests.some(({ cloud }) => clouds.value.typeOf(cloud).boot === 'cloud-init');
+  if (flags.host?.isLoopback && hasCloudInstances && !hasCommittee) err(loopbackWarning(flags.host));
+  if (controlled === undefined) for (const line of layoutLines(layout.value)) err(line);
+  if (hasCommittee && flags.host !== undefined) err('--host is not used: with a committee, no instance connects to this machine');
+  const limits = { joinWithinMs: flags.joinWithin, wallMsMax: flags.maxWall, maxCostUsd: flags.maxCost };
+  const cost = costOfLaunch(controlled?.peak ?? prepared.value, requests, flags.reserveAddresses === true, limits);
+  const disagreed = await confirmCost(cost, flags);
+  if (disagreed.length > 0) return finishWithProblems(disagreed);
+  const outputs = await openOutputs(flags, { keepsRun: true });
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  if (isRemote && sendsFromNodes(flags)) warnUnsentHeaders();
+  const isInterrupted = holdSignals();
+  const started = startRunFolder(flags.runFolder, prepared.value.scenario.name, {
+    verb: 'launch',
+    scenario: file,
+    words: argv,
+    variables: flags.variable,
+    with: [...flags.with],
+    on: [...flags.on],
+    mix: [...flags.mix],
+    spotSharePercent: flags.spotShare,
+    machinesMax: flags.machinesMax,
+    seedOn: [...flags.seedOn],
+    reserveAddresses: flags.reserveAddresses === true,
+    host: flags.host?.urlHost ?? null,
+    maxCostUsd: flags.maxCost ?? null,
+  });
+  if (!started.ok) return finishWithProblems(started.problems);
+  const values = {
+    prepared: shardForNodes(prepared.value, instanceCountOf(loadOf(requests))),
+    ...layout.value,
+    runId: makeRunId(),
+    clouds: clouds.value,
+    gate: gate.value,
+    controlled,
+    openConsole: openNodeConsole,
+    artifacts: artifacts.value,
+    outputs: outputs.value,
+  };
+  await withBundle(
+    {
+      ...values,
+      flags: { ...flags, ...(await resolveArtifactFlags(flags)) },
+      rawFlags,
+      lifeMs: cost.lifeMs,
+      committeeExtraMs: cost.committeeExtraMs,
+      runFolder: started.value,
+      runtimePath: runtime.value,
+      extras,
+    },
+    isInterrupted,
+  );
+}
+
+const COMMITTEE_PORTS: Problem = {
+  code: 'QUILT_COMMITTEE',
+  message: 'the committee cannot be placed: its instances need two different ports, and neither may be 0',
+  hint: 'change --mesh-port or --bundle-port, or leave both out',
+};
+
+const hasTwoPorts = ({ meshPort, bundlePort = BUNDLE_PORT }: LaunchFlags): boolean =>
+  meshPort > 0 && bundlePort > 0 && meshPort !== bundlePort;
+
+const REMOTE_ARTIFACTS_FOLDER: Problem = {
+  code: 'QUILT_LAUNCH_ARTIFACTS',
+  message: 'cloud instances cannot write to a folder on this machine: --artifacts dir: only works with the local provider',
+  hint: 'use --artifacts s3://BUCKET/PREFIX; instances access it with their IAM role, because user data holds no secrets',
+};
+
+const SHARED_PORT: Problem = {
+  code: 'QUILT_METRICS_LISTEN',
+  message: '--metrics-listen: local instances share this computer, so they cannot all use the same port',
+  hint: 'use --metrics-listen 0 to pick free ports; each node prints its port',
+};
+
+const sharesPort = (requests: readonly InstanceRequest[], { metricsListen }: LaunchFlags): boolean =>
+  metricsListen !== undefined && metricsListen.port !== 0 && requests.some(({ cloud }) => cloud === 'local');
+
+/** Headers may hold secrets, which never go into user data. */
+function warnUnsentHeaders(): void {
+  for (const name of headersSet())
+    err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
+}
+
+/** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */
+async function withBundle(plan: LaunchContext, isInterrupted: () => boolean): Promise<void> {
+  const outPath = join(plan.runFolder, 'program.tar.gz');
+  const built = builtProgram(plan.runFolder);
+  const packed = built.ok
+    ? await packProgram({ distFolder: built.value, runtimePath: plan.runtimePath, extras: plan.extras.parts, outPath })
+    : built;
+  if (!packed.ok) return finishWithProblems(packed.problems);
+  if (isInterrupted()) {
+    dropRunFolder(plan.runFolder);
+    return leaveEarly(null, plan.flags);
+  }
+  const isInterruptedSince = holdSignals();
+  const version = built.ok ? programVersion(built.value) : '';
+  // The archive contains the build.
+  rmSync(join(plan.runFolder, 'dist'), { recursive: true, force: true });
+  const start = committeeOf(plan.requests).length > 0 ? withCommittee : withOwnSeed;
+  try {
+    await start(plan, { ...packed.value, version }, isInterruptedSince);
+  } finally {
+    rmSync(outPath, { force: true });
+  }
+}
+
+/** Returns the unguessable path under which the program is served. */
+const makeToken = (): string => randomBytes(16).toString('hex');
+
+/** Instances download the program from this machine and join through it. */
+async function withOwnSeed(asked: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, rawFlags, runFolder } = asked;
+  const { host } = rawFlags;
+  const served = await serveProgram(
+    { bundle: program, host: host?.listenHost ?? LOOPBACK, token: makeToken(), machines: instanceCountOf(requests) },
+    { meshPort: rawFlags.meshPort, bundlePort: rawFlags.bundlePort, isRemote: host !== undefined },
+  );
+  if (!served.ok) return finishWithProblems(served.problems);
+  const { server, meshPort } = served.value;
+  const plan = { ...asked, flags: { ...asked.flags, meshPort } };
+  try {
+    const seed = await startSeed(plan, program, {
+      listen: [`${host?.listenMultiaddrPrefix ?? `/ip4/${LOOPBACK}`}/tcp/${meshPort}`],
+      announce: host === undefined ? [] : [`${host.multiaddrPrefix}/tcp/${meshPort}`],
+      witnesses: 1 + instanceCountOf(requests.filter(({ isSeed }) => isSeed)),
+      isPatient: host !== undefined,
+    });
+    if (!seed.ok) return finishWithProblems(seed.problems);
+    if (isInterrupted()) {
+      await leaveEarly(seed.value, plan.flags);
+      return dropRunFolder(runFolder);
+    }
+    const originsOf = (): string[] => [`http://${host?.urlHost ?? LOOPBACK}:${server.port}`];
+    const parts = fleetPartsOf({ ...requestContext(plan, program), requests, ticket: seed.value.ticket, paths: server, originsOf });
+    if (!parts.ok) return await abandonLaunch(seed.value, parts.problems);
+    await runOnFleet(plan, { seed: seed.value, parts: parts.value, launching: handleLaunchInterrupts(plan.clouds.fleet.sleep), server });
+  } finally {
+    await server.close();
+  }
+}
+
+/**
+ * The committee starts first and receives the program from this machine. Load instances download it from the committee
+ * and join through it.
+ */
+async function withCommittee(plan: LaunchContext, program: Program, isInterrupted: () => boolean): Promise<void> {
+  const { requests, flags, clouds, lifeMs, committeeExtraMs } = plan;
+  const context = requestContext(plan, program);
+  const waitMs = flags.joinWithin;
+  const token = makeToken();
+  const paths = await bundlePaths(program, token);
+  const members = await committeeRequests({ ...context, lifeMs: lifeMs + committeeExtraMs }, committeeOf(requests), {
+    bundlePort: flags.bundlePort,
+    waitMs,
+  });
+  if (!members.ok) return finishWithProblems(members.problems);
+  if (isInterrupted()) {
+    dropRunFolder(plan.runFolder);
+    return leaveEarly(null, flags);
+  }
+  const launching = handleLaunchInterrupts(clouds.fleet.sleep);
+  const size = members.value.length;
+  err(`launching the committee of ${size}; if this process dies, clean up with: quilt-swarm reap ${plan.runId}`);
+  const launched = await launchCommittee(clouds.fleet, members.value, launching);
+  if (!launched.ok) return abandonLaunch(null, launched.problems);
+  const { record, instances } = launched.value;
+  const run = { fleet: clouds.fleet, size, signal: launching.signal };
+  let seed: Seed | null = null;
+  const startCommittee = async (): Promise<Result<{ seed: Seed; parts: FleetPart[] }>> => {
+    err(`uploading the program (${Math.ceil(program.sizeBytes / 1e6)} MB) to each committee instance when it has booted`);
+    const ready = await uploadToCommittee(run, members.value, { instances, bundle: program, waitMs });
+    if (!ready.ok) return ready;
+    const committee = ready.value.map(seedAddressOf);
+    const started = await startSeed(plan, program, {
+      committee,
+      listen: [],
+      announce: [],
+      witnesses: 1 + committee.length,
+      isVoter: false,
+    });
+    if (!started.ok) return started;
+    seed = started.value;
+    const { node, ticket } = seed;
+    const load = loadOf(requests);
+    const hasJoined = (id: string): boolean => node.status().nodes.some((each) => each.node === id);
+    const joined = await joinCommittee(run, ready.value, { ticket, token, load, hasJoined });
+    if (!joined.ok) return joined;
+    const parts = fleetPartsOf({ ...context, requests: load, ticket, paths, originsOf: (request) => originsFor(joined.value, request) });
+    return parts.ok ? ok({ seed: started.value, parts: parts.value }) : parts;
+  };
+  const machines = createLaunchTeardown(clouds.fleet, record);
+  void launching.abandoned.then(machines.giveUp);
+  const started = await startCommittee().catch(terminateAndRethrow(machines));
+  if (!started.ok) return abandonLaunch(seed, [...started.problems, ...(await machines.end(false))]);
+  err('the committee is up; keep this machine online until it has taken over');
+  await runOnFleet(plan, { ...started.value, launching, server: null, earlier: record });
+}
+
+type SeedRole = Pick<SeedInit, 'listen' | 'announce' | 'witnesses' | 'isPatient' | 'isVoter' | 'committee'>;
+
+async function startSeed(plan: LaunchContext, { version }: Program, role: SeedRole): Promise<Result<Seed>> {
+  const { flags, requests, runFolder } = plan;
+  const seed = await composeSeed({
+    ...role,
+    swarm: makeSwarm(),
+    folder: runFolder,
+    dataFolder: join(runFolder, RUN_FILES.nodes, 'seed'),
+    runFolder,
+    expectNodes: instanceCountOf(loadOf(requests)),
+    minNodes: plan.minNodes,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
+    isLedBySeed: plan.controlled !== undefined,
+    formMsMax: flags.joinWithin,
+    ticketMs: plan.lifeMs + plan.committeeExtraMs,
+    version,
+    extrasFolder: plan.extras.folder,
+    artifacts: plan.artifacts,
+    outputs: plan.outputs,
+  });
+  if (seed.ok) saveTicket(runFolder, seed.value);
+  return seed;
+}
+
+const requestContext = ({ clouds, runId, flags, lifeMs, extras }: LaunchContext, { sha256 }: Program): LaunchRequestContext => ({
+  clouds,
+  runId,
+  flags,
+  lifeMs,
+  sha256,
+  extraJoinArgs: [...(extras.folder === null ? [] : ['--extras', 'extras']), ...artifactArgs(flags), ...outputArgs(flags)],
+});
+
+/** Validates the requests with the providers before the program is packed and the seed starts, and therefore without user data. */
+async function validateWithProviders(
+  clouds: OpenClouds,
+  requests: readonly InstanceRequest[],
+  flags: LaunchFlags,
+): Promise<readonly Problem[]> {
+  const parts = requests.map((request, index) => {
+    const order = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
+    return { cloud: request.cloud, request: order };
+  });
+  return validateParts((name) => clouds.cloudOf(name), parts);
+}
+
+/** `argv` holds the arguments after the command name, which are recorded in the run folder. */
+export function command(argv: readonly string[] = []): Command {
+  const cli = new Command('launch')
+    .description('provision instances at one or more cloud providers, run a scenario on them and terminate them')
+    .addArgument(new PathArgument('<scenario>', 'scenario file'))
+    .option('--host <address>', 'address at which cloud instances can reach this machine; not needed with a committee', hostArgument)
+    .option(
+      '--mesh-port <port>',
+      'TCP port for traffic between nodes (default: 4001, or a free port for local instances)',
+      wholeNumber(0, 65_535),
+    )
+    .option(
+      '--bundle-port <port>',
+      `TCP port from which instances download quilt-swarm (default: ${BUNDLE_PORT}, or a free port for local instances)`,
+      wholeNumber(0, 65_535),
+    )
+    .option('--image <name>', 'machine image at the cloud provider (default: a current Debian release)')
+    .option('--reserve-addresses', 'reserve an IP address for each instance, for targets with an IP allowlist')
+    .addOption(joinWithinOption())
+    .addOption(maxCostOption())
+    .option('--yes', 'accept the estimated cost without prompting')
+    .addOption(runFolderOption())
+    .addHelpText('after', `\nOnly the instances of --on, --mix, --seed-on and the committee are created, up\nto ${INSTANCES_MAX} in total.`)
+    .action((file: string, flags: RawLaunchFlags) => startWith(flags, (extras) => launch(file, flags, extras, argv)));
+  for (const option of [...instanceOptions(), ...layoutOptions(), coordinatorTimeoutOption(), ...gateOptions()]) cli.addOption(option);
+  return addRunFlags(cli);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));

@@ -1,0 +1,93 @@
+// `quilt-swarm new`: creates a valid starter scenario. By default it is a commented template for the built-in target
+// (`quilt-swarm target`). With an address it targets that service, and with --from it imports a browser recording, curl
+// commands or another tool's file. An existing file is overwritten only with --force.
+
+import { writeFileSync } from 'node:fs';
+import { basename, extname } from 'node:path';
+import { Command, Option } from 'commander';
+import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
+import { isAddress } from '../../scenario/quick.ts';
+import { addressStarter, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
+import { err, out } from '../../adapters/terminal.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { ok, type Result } from '../../base/errors.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+
+interface Flags {
+  readonly type?: StarterType;
+  readonly url?: string;
+  readonly from?: string;
+  readonly keep?: readonly string[];
+  readonly force?: boolean;
+}
+
+interface Scenario {
+  readonly text: string;
+  readonly notes: readonly string[];
+}
+
+const baseOf = (file: string): string => basename(file, extname(file));
+
+/** `shop.har` becomes shop.yaml. */
+const fileFor = ({ from }: Flags): string => (from === undefined || from === STANDARD_INPUT ? 'scenario.yaml' : `${baseOf(from)}.yaml`);
+
+async function scenarioFor(file: string, { type = 'http', url, from, keep = [] }: Flags): Promise<Result<Scenario>> {
+  if (from !== undefined) {
+    const source = await readImportSource(from, file);
+    return source.ok ? importScenario(source.value, { keep }) : source;
+  }
+  const text = url === undefined ? starterText(baseOf(file).replace(/[^\w-]/g, '-') || 'scenario', type) : addressStarter(url);
+  return ok({ text, notes: [] });
+}
+
+async function write(first: string | undefined, second: string | undefined, flags: Flags, command: Command): Promise<void> {
+  const isFirstAddress = first !== undefined && isAddress(first);
+  const url = isFirstAddress ? first : flags.url;
+  if (!isFirstAddress && second !== undefined) command.error(`error: ${first} is not a target URL, and only one file can be written`);
+  if (url !== undefined && !isAddress(url))
+    command.error(`error: ${url} is not a target URL: it must start with http://, ws://, sip: or h323:`);
+  if (url !== undefined && (flags.from ?? flags.type ?? (isFirstAddress ? flags.url : undefined)) !== undefined)
+    command.error('error: an address cannot be combined with --url, --type or --from');
+  const file = (isFirstAddress ? second : first) ?? fileFor(flags);
+  if (/\.har$/i.test(file)) command.error(`error: the file to create cannot be a HAR file; to import it: quilt-swarm new --from ${file}`);
+  const made = await scenarioFor(file, { ...flags, ...(url === undefined ? {} : { url }) });
+  if (!made.ok) return finishWithProblems(made.problems);
+  try {
+    // 'wx' fails if the file exists, which avoids a race between checking and writing.
+    writeFileSync(file, made.value.text, { flag: flags.force ? 'w' : 'wx' });
+  } catch (error) {
+    const exists = (error as NodeJS.ErrnoException).code === 'EEXIST';
+    const message = exists ? 'already exists' : `cannot be written: ${(error as Error).message}`;
+    const source = exists ? await readImportSource(file, file) : null;
+    // If the file is a script or a recording, the user probably meant to import it.
+    const other = source?.ok ? foreignFileProblem({ ...source.value, name: file }) : null;
+    const hint = other?.hint ?? (exists ? 'use --force to overwrite it' : 'choose another path');
+    return finishWithProblems([{ code: 'QUILT_FILE', file, message, hint }]);
+  }
+  out(`wrote ${file}`);
+  for (const note of made.value.notes) err(`note: ${sanitizeLine(note)}`);
+  err(`next: quilt-swarm validate ${file}, quilt-swarm plan ${file}, quilt-swarm run ${file}`);
+}
+
+const listed = (text: string, previous: readonly string[] = []): readonly string[] => [...previous, text];
+
+export function command(): Command {
+  return new Command('new')
+    .description('create a scenario file from a template, a target URL or a recording')
+    .argument('[address]', 'target URL (http, ws, sip or h323)')
+    .addArgument(new PathArgument('[file]', 'file to create (default: scenario.yaml)'))
+    .option('--from <SOURCE>', 'import a HAR file, a file of curl commands or a SIPp XML scenario; - reads standard input')
+    .option(
+      '--keep <WHAT>',
+      'with --from, keep requests that are skipped by default: static (images, styles, scripts) or a hostname; repeatable',
+      listed,
+    )
+    .option('--url <URL>', 'target URL, as an alternative to the address argument')
+    .addOption(new Option('--type <TYPE>', 'endpoint type of the template (default: http)').choices([...STARTER_TYPES]))
+    .option('--force', 'overwrite an existing file')
+    .action(write);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

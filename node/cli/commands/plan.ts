@@ -1,0 +1,127 @@
+// `quilt-swarm plan FILE`: previews a run without starting it: totals, the load curve, each node's allocation (by the
+// same assign() that a swarm uses), and whether the cores suffice. --json includes the shards. Exits with 113 if a
+// shard cannot be placed, or 104 if a --scout host rejects a fault.
+
+import { Command } from 'commander';
+import { openFilesMax } from '../../adapters/open-files.ts';
+import { columns, err, out, print } from '../../adapters/terminal.ts';
+import type { Problem } from '../../base/errors.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { makePlan } from '../../plan/plan.ts';
+import { openExtras, withOption } from '../../app/options/extras.ts';
+import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
+import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
+import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
+import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
+import { costLines } from '../../app/launch/cost.ts';
+import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from '../../app/launch/layout.ts';
+import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
+import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { placeOnInstances, placeWithMinNodes } from '../../app/plan/placed-plan.ts';
+import { renderPlan } from '../../app/plan/plan-view.ts';
+import { readScenarioFile } from '../../app/plan/read-scenario.ts';
+import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+
+interface Flags extends InstanceFlags, LayoutFlags {
+  readonly nodes?: number;
+  readonly cores?: number;
+  readonly label: Readonly<Record<string, string>>;
+  readonly variable: Readonly<Record<string, string>>;
+  readonly scout: readonly string[];
+  readonly with: readonly string[];
+  readonly users?: number;
+  readonly rate?: number;
+  readonly for?: number;
+  readonly json?: boolean;
+}
+
+const NO_INSTANCES: Problem = {
+  code: 'QUILT_COMMITTEE',
+  message: '--committee and --seed-on only apply to a launch, and this plan has no instances',
+  hint: 'specify the load instances with --on or --mix',
+};
+
+async function plan(file: string, flags: Flags): Promise<void> {
+  const extras = await openExtras(flags.with);
+  if (!extras.ok) return finishWithProblems(extras.problems);
+  const read = await readScenarioFile(file, flags.variable, extras.value.folder, {
+    endpoints: flags.users,
+    rate: flags.rate,
+    for: flags.for,
+  });
+  extras.value.close();
+  if (!read.ok) return finishWithProblems(read.problems);
+  const hosts = await readHosts(flags.scout);
+  if (!hosts.ok) return finishWithProblems(hosts.problems);
+  const { scenario, text } = read.value;
+  const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.value, { text, file }));
+  const uncut = { scenario, plan: makePlan(scenario) };
+  const localNodes = flags.nodes ?? nodesFor(uncut.plan, scenario.timetable);
+  const usesCloud = flags.on.length + flags.mix.length > 0;
+  if (!usesCloud && (flags.committee !== undefined || (flags.seedOn ?? []).length > 0)) return finishWithProblems([NO_INSTANCES]);
+  const placed = usesCloud
+    ? await placeOnInstances(uncut, flags, flags.cores)
+    : placeWithMinNodes(uncut, { nodes: localNodes, cores: flags.cores, labels: flags.label }, flags.minNodes);
+  if (!placed.ok) return finishWithProblems(placed.problems);
+  const planned = { scenario, plan: placed.value.plan };
+  const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
+  for (const { message } of await checkInstancePlatforms(layout?.requests ?? [])) err(`a launch from this computer would fail: ${message}`);
+  const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
+  if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
+  const targets = targetsOf(scenario);
+  const isLocal = !usesCloud && flags.cores === undefined;
+  const held = await planConnections({ ...planned, owners, isLocal, openFilesMax: openFilesMax() });
+  if (flags.json)
+    out(
+      JSON.stringify({
+        scenario: scenario.name,
+        plan: planned.plan,
+        owners,
+        nodes,
+        unplaceable,
+        targets,
+        thresholds: scenario.thresholds,
+        timetable: faults?.plan,
+        ...(held === null ? {} : { held }),
+        ...(cost === null ? {} : { machines, cost: cost.estimate }),
+        ...(layout === null ? {} : { committee: committeeOf(layout.requests), minNodes: layout.minNodes }),
+      }),
+    );
+  else {
+    for (const line of renderPlan({ ...planned, nodes, unplaceable, targets, columns: columns() })) print(line);
+    if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) print(line);
+    if (held !== null) for (const line of ['', ...connectionsPlanLines(held)]) print(line);
+    if (cost !== null && layout !== null)
+      for (const line of ['', `instances   ${formatOnFlags(machines)}`, ...layoutLines(layout), ...costLines(cost)]) print(line);
+  }
+  if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
+  else if (unplaceable.length > 0) finish('capacityNeverReached');
+}
+
+export function command(): Command {
+  const cli = new Command('plan')
+    .description('preview how the load would be distributed')
+    .addArgument(new PathArgument('<file>', 'scenario file or target URL').argParser(scenarioArgument))
+    .option('-n, --nodes <N>', 'number of nodes to plan for (default: the same as run)', wholeNumber(1, 10_000))
+    .option('--cores <N>', 'CPU cores per node (default: the cores of this machine, divided among the nodes)', wholeNumber(1, 1024))
+    .option('--label <NAME=VALUE>', 'label to assume on every node; repeatable', nameValue, {})
+    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
+    .addOption(usersOption())
+    .addOption(viewersOption())
+    .addOption(rateOption())
+    .addOption(lengthOption())
+    .addOption(withOption())
+    .addOption(scoutOption())
+    .option('--json', 'print the full plan as JSON, including shards')
+    .option('--reserve-addresses', 'include a reserved IP address for each instance, as in launch')
+    .action(plan);
+  for (const option of [...instanceOptions(), ...layoutOptions()]) cli.addOption(option);
+  return cli.addHelpText(
+    'after',
+    '\nWith --on or --mix, the plan uses those instances and shows their estimated\ncost. No instance is created.',
+  );
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

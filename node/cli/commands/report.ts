@@ -1,0 +1,144 @@
+// `quilt-swarm report [FOLDER|STORE]`: rebuilds a run's summary from the windows in its run folder (rebuild-report.ts)
+// or artifact store (stored-report.ts), and prints it as the run did. It also writes the analysis as an HTML page and
+// in formats for other tools (report-files.ts).
+
+import { Command, Option } from 'commander';
+import { err, out } from '../../adapters/terminal.ts';
+import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
+import { type AnalyzedRun, analyzeRun } from '../../results/analysis/analyze.ts';
+import { watchRequests } from '../../results/analysis/change-requests.ts';
+import { describeDataProblems } from '../../results/analysis/missing.ts';
+import type { Analysis } from '../../results/schemas/analysis-types.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import { timelineReport } from '../../results/summary/timeline-report.ts';
+import { formatCount } from '../../stats/units.ts';
+import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/statistics/checkpoint-file.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
+import { latestRun, localTarget } from '../../app/control/control-client.ts';
+import { type FetchedReport, readFetchedReport } from '../../app/report/coordinator-analysis.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { aliased } from '../../app/options/flag-aliases.ts';
+import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { type OpenFlags, openRun } from '../../app/report/open-run.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import {
+  type AnnotationFlag,
+  annotationArgument,
+  fileArgument,
+  type ReportFile,
+  toAnnotationMarkers,
+  writeDefaultPage,
+  writeReportFile,
+} from '../../app/report/report-files.ts';
+import { type SummaryMode, showSummary, summaryModeOption } from '../../app/run-report.ts';
+import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
+import { openSources, type Sources } from '../../app/report/sources.ts';
+import { isStoreAddress } from '../../app/report/stored-report.ts';
+
+interface Flags extends OpenFlags, SourceFlags {
+  readonly out?: readonly ReportFile[];
+  readonly mark?: readonly AnnotationFlag[];
+  readonly json?: boolean;
+  readonly timeline?: boolean;
+  readonly raw?: boolean;
+  readonly schema?: boolean;
+  readonly summaryMode: SummaryMode;
+  readonly color: boolean;
+}
+
+/** An active run has no metadata yet, so it would be mistaken for one that lost its coordinator. */
+const isActive = async (folder: string): Promise<boolean> => (await localTarget(folder).request({ ask: 'status' })).ok;
+
+async function report(folder: string | undefined, flags: Flags): Promise<void> {
+  if (flags.schema) {
+    const { describeAnalysis } = await import('../../results/schemas/analysis.ts');
+    return out(JSON.stringify(describeAnalysis(), null, 2));
+  }
+  const chosen = folder ?? latestRun();
+  if (chosen === null) {
+    return finishWithProblems([
+      { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'specify a run folder, or start a run with quilt-swarm run' },
+    ]);
+  }
+  const sources = await openSources(flags);
+  if (!sources.ok) return finishWithProblems(sources.problems);
+  const needsWindows = flags.raw === true || (flags.out ?? []).some(({ format }) => format === 'hlog');
+  const fetched = needsWindows || isStoreAddress(chosen) ? null : readFetchedReport(chosen);
+  if (fetched !== null) return reportFetched(chosen, fetched, sources.value, flags);
+  const watch = watchRequests([...(await loadEndpointTypes()).values()], CHECKPOINT_WINDOWS_MIN);
+  const rebuilt = await openRun(chosen, flags, { raw: flags.raw, onWindow: watch.onWindow });
+  if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
+  const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
+  if (factsFlaw !== null && !flags.timeline && (await isActive(chosen))) {
+    const hint = 'use quilt-swarm status to watch it, or --timeline for its metrics so far';
+    return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${chosen} is still active`, hint }]);
+  }
+  if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows were loaded from a checkpoint; use --raw to read them again`);
+  for (const { text } of describeDataProblems(rebuilt.value)) err(text);
+  if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
+  else show(summary, flags);
+  const runFolder = isStoreAddress(chosen) ? null : chosen;
+  await writeFiles(runFolder, rebuilt.value, flags, async () => {
+    const readings = await sources.value.pull({ folder: runFolder, summary, t0SwarmMs, watched });
+    const requests = windowsResumed === 0 ? watch.finish(t0SwarmMs) : undefined;
+    return analyzeRun({ ...rebuilt.value, requests }, details, readings, toAnnotationMarkers(flags.mark ?? [], summary.run));
+  });
+}
+
+async function reportFetched(folder: string, { summary, analysis }: FetchedReport, sources: Sources, flags: Flags): Promise<void> {
+  err(WINDOWS_ABSENT_HINT);
+  if (flags.timeline) out(JSON.stringify(analysis().timeline));
+  else show(summary, flags);
+  await writeFiles(folder, null, flags, async () =>
+    analysis(await sources.pull({ folder, summary, t0SwarmMs: 0 }), toAnnotationMarkers(flags.mark ?? [], summary.run)),
+  );
+}
+
+const show = (summary: Summary, flags: Flags): void =>
+  showSummary(summary, '', { json: flags.json === true, color: wantsColor(flags.color), mode: flags.summaryMode, writesHtml: true });
+
+async function writeFiles(
+  folder: string | null,
+  run: AnalyzedRun | null,
+  flags: Flags,
+  analyzeRun: () => Promise<Analysis>,
+): Promise<void> {
+  const { out: files = [] } = flags;
+  const wantsDefaultPage = !flags.json && !flags.timeline && files.every(({ format }) => format !== 'html');
+  const namesSources = (flags.source ?? []).length > 0 || flags.sources !== undefined;
+  if (!wantsDefaultPage && files.length === 0 && !namesSources) return;
+  const analysis = await analyzeRun();
+  if (wantsDefaultPage) writeDefaultPage(folder, analysis, run);
+  const problems = files.flatMap((file) => writeReportFile(file, analysis, run) ?? []);
+  if (problems.length > 0) finishWithProblems(problems);
+}
+
+export function command(): Command {
+  const reports = new Command('report')
+    .description('rebuild the summary of a run from its stored metrics, print it and write report.html')
+    .addArgument(
+      new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
+    )
+    .option('--of <run>', 'run to select if the artifact store holds several')
+    .addOption(summaryModeOption())
+    .option('--json', 'print the summary as JSON')
+    .option('--timeline', 'print per-second metrics as JSON columns')
+    .option('--out <format=file>', 'write the analysis to a file as html, json, csv or hlog; repeatable', fileArgument)
+    .addOption(
+      aliased(
+        new Option(
+          '--annotate <time=text>',
+          'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
+        ),
+      ).argParser(annotationArgument),
+    )
+    .option('--schema', 'print the JSON Schema of --out json')
+    .option('--raw', 'read all stored metrics instead of the checkpoint of a large run')
+    .option('--no-color', 'disable colored output')
+    .action(report);
+  for (const option of [...s3Options(), ...sourceOptions()]) reports.addOption(option);
+  return reports;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

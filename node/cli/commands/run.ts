@@ -1,0 +1,266 @@
+// `quilt-swarm run SCENARIO`: starts a swarm on this machine, executes one run and shuts the swarm down. The seed in
+// this process is the same as `quilt-swarm seed`, and the other nodes are `quilt-swarm join` processes. The first
+// Ctrl-C drains and still prints the summary, and the second stops immediately. The verdict determines the exit code.
+
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { isAddress } from '../../scenario/quick.ts';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { isConnectionRefused } from '../../adapters/connection-probe.ts';
+import { err, errLines } from '../../adapters/terminal.ts';
+import { EXIT, type ExitName, fail, type Problem } from '../../base/errors.ts';
+import { hostOf } from '../../base/host-port.ts';
+import { DEFAULT_TIMING } from '../../core/config.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { UPLOAD_MS_MAX } from '../../runtime/node-artifacts.ts';
+import type { NodeProcess } from '../../runtime/node-contract.ts';
+import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { artifactArgs, openWorkingStore } from '../../app/options/artifact-store.ts';
+import { type ChildNodes, startChildNodes } from '../../app/run/child-nodes.ts';
+import { composeSeedIn, saveTicket } from '../../app/run/compose-seed.ts';
+import { type DriveRunOptions, driveRun, type ManagedNodes, STILL_UPLOADING } from '../../app/run/drive-run.ts';
+import { withConsoleDefault } from '../../app/options/console-flags.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import type { KnownHost } from '../../app/plan/fault-plan.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
+import { resolveLocalScouts, scoutArgs, untilJoined } from '../../app/faults/local-scouts.ts';
+import { openNodeConsole } from '../../console/node-console.ts';
+import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from '../../app/options/node-options.ts';
+import { type OnceFlags, onceFlagProblems, onceOptions } from '../../app/once/flags.ts';
+import { localOutputArgs, openOutputs, sharedPortProblem } from '../../app/compose/outputs.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { tooSmallProblem } from '../../app/plan/placed-plan.ts';
+import { type PreparedRun, prepareRun } from '../../app/run/prepare-run.ts';
+import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
+import { runGateOf } from '../../app/history/run-gate.ts';
+import { showSummary } from '../../app/run-report.ts';
+import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import { holdSignals, leaveEarly } from '../../app/signals.ts';
+import { startRunFolder } from '../../app/report/start-record.ts';
+import { coordinatorTimeoutOption, type SwarmFlags } from '../../app/options/swarm-options.ts';
+
+export interface RawRunFlags extends RunFlags, GateFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
+  readonly nodes?: number;
+  readonly workers?: number;
+  readonly runFolder: string;
+  readonly scout: readonly string[];
+}
+
+interface Flags extends RawRunFlags {
+  readonly nodes: number;
+}
+
+interface LocalRun {
+  readonly file: string;
+  readonly argv: readonly string[];
+  readonly extras: Extras;
+  readonly prepared: PreparedRun;
+  readonly drive: (init: DriveRunOptions & { readonly managed: ManagedNodes }) => Promise<ExitName>;
+}
+
+interface CheckedRun extends LocalRun {
+  readonly flags: Flags;
+  readonly hosts: readonly KnownHost[];
+}
+
+/** Extra validity of the ticket beyond the run's time limit. */
+const TICKET_SLACK_MS = 600_000;
+/** Time that nodes get to exit, twice over, before they are killed. */
+const END_MS_MAX = 5_000;
+/** Nodes on a single machine need not be reachable from outside. */
+const LISTEN = '/ip4/127.0.0.1/tcp/0';
+
+const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+
+async function runScenario(file: string, written: RawRunFlags, extras: Extras, argv: readonly string[]): Promise<void> {
+  const prepared = await prepareRun(file, written, extras);
+  if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const gate = await runGateOf(file, written);
+  if (!gate.ok) return finishWithProblems(gate.problems);
+  const drive: LocalRun['drive'] = async (init) => gate.value(await driveRun(init, openNodeConsole), init.folder);
+  return runPrepared({ file, argv, extras, prepared: prepared.value, drive }, written);
+}
+
+/** Starts the swarm on this machine and passes it to `drive`. */
+export async function runPrepared(local: LocalRun, written: RawRunFlags): Promise<void> {
+  const { file, prepared } = local;
+  const refused = isAddress(file) ? await checkTargetListening(prepared) : null;
+  if (refused !== null) return finishWithProblems([refused]);
+  const flags: Flags = { ...written, nodes: written.nodes ?? nodesFor(prepared.plan, prepared.scenario.timetable) };
+  const hosts = await resolveLocalScouts(prepared, flags, file);
+  if (!hosts.ok) return finishWithProblems(hosts.problems);
+  const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
+  if (tooSmall !== null) {
+    // With --json, every run that exits with this code prints an object.
+    if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
+    return finishWithProblems([tooSmall], 'capacityNeverReached');
+  }
+  return runSwarm({ ...local, prepared: shardForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
+}
+
+/** If so, the nodes must be able to elect a new coordinator. */
+const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
+  scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
+
+async function runSwarm({ file, argv, flags, extras, prepared, hosts, drive }: CheckedRun): Promise<void> {
+  const artifacts = await openWorkingStore(flags);
+  if (!artifacts.ok) return finishWithProblems(artifacts.problems);
+  const portProblem = sharedPortProblem(flags, flags.nodes + hosts.length);
+  const outputs = portProblem === null ? await openOutputs(flags, { keepsRun: true }) : fail(portProblem);
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const { scenario } = prepared;
+  const started = { variables: flags.variable, nodes: flags.nodes, with: [...flags.with] };
+  const isInterrupted = holdSignals();
+  const opened = startRunFolder(flags.runFolder, scenario.name, { verb: 'run', scenario: file, words: argv, ...started });
+  if (!opened.ok) return finishWithProblems(opened.problems);
+  const folder = opened.value;
+  const children = startNodes(folder, flags, extras, prepared);
+  const scouts = startScouts(folder, flags, hosts);
+  const endChildren = (): Promise<unknown> => Promise.all([children.end(0), scouts.end(0)]);
+  const seed = await composeSeedIn(folder, {
+    listen: [LISTEN],
+    announce: [],
+    expectNodes: flags.nodes,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
+    isLedBySeed: !losesCoordinator(prepared),
+    formMsMax: DEFAULT_TIMING.formMsMax,
+    ticketMs: (flags.maxWall ?? scenario.deadlineMs) + TICKET_SLACK_MS,
+    extrasFolder: extras.folder,
+    artifacts: artifacts.value,
+    outputs: outputs.value,
+  });
+  if (!seed.ok) {
+    await endChildren();
+    return finishWithProblems(seed.problems);
+  }
+  scouts.sendTicket(seed.value.ticket);
+  const ended = await untilJoined(scouts, seed.value.node, clock);
+  if (isInterrupted()) {
+    await endChildren();
+    await leaveEarly(seed.value, flags);
+    return dropRunFolder(folder);
+  }
+  if (ended !== undefined) {
+    errLines(`${ended.name} exited before it joined:\n${ended.output().trimEnd()}`);
+    seed.value.node.signal('now');
+    await Promise.all([endChildren(), seed.value.exited]);
+    dropRunFolder(folder);
+    return finish(ended.exitCode() === EXIT.faultNotReverted ? 'faultNotReverted' : 'badConfiguration');
+  }
+  saveTicket(folder, seed.value);
+  children.onExit(seed.value.node.nodeExited);
+  children.sendTicket(seed.value.ticket);
+  if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
+  const managed = managedNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
+  finish(await drive({ seed: seed.value, prepared, folder, flags, managed }));
+  if (isAddress(file)) err(`the scenario of this run is saved in ${join(folder, RUN_FILES.scenario)}`);
+}
+
+/**
+ * Fails fast for a URL run whose target refuses connections, instead of collecting errors for 30 seconds. A scenario
+ * file is not checked, because it may expect that.
+ */
+async function checkTargetListening({ scenario }: PreparedRun): Promise<Problem | null> {
+  const address = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
+  const isOverTcp = scenario.groups.every(({ type }) => type !== 'sip');
+  if (!isOverTcp || !(await isConnectionRefused(hostOf(address), Number(address.slice(address.lastIndexOf(':') + 1))))) return null;
+  const hint = 'start the service or use another address; quilt-swarm target starts a test server';
+  return { code: 'QUILT_TARGET_REFUSED', message: `nothing is listening at ${address}: connection refused`, hint };
+}
+
+function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
+  const coresEach = machineCores() / flags.nodes;
+  // A shard runs in one worker, so more workers than shards would only slow the start.
+  const shardCount = Math.max(1, plan.shards.filter(({ kind }) => kind === 'endpoints').length);
+  const workers = flags.workers ?? Math.min(workersFor(coresEach), shardCount);
+  const common = [
+    ...['--cores', String(coresEach), '--workers', String(workers), '--listen', LISTEN],
+    ...artifactArgs(flags),
+    ...(extras.folder === null ? [] : ['--extras', extras.folder]),
+  ];
+  const children = Array.from({ length: flags.nodes }, (_, index) => {
+    const name = `node-${index + 1}`;
+    return { name, args: ['join', '--label', `name=${name}`, ...common, ...localOutputArgs(flags, index + 1)] };
+  });
+  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
+}
+
+function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]): ChildNodes {
+  const children = hosts.map((host, index) => ({
+    name: `scout-${index + 1}`,
+    args: [...scoutArgs(host), ...localOutputArgs(flags, flags.nodes + index + 1)],
+  }));
+  return startChildNodes({ clock, folder: join(folder, RUN_FILES.nodes), children });
+}
+
+const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
+  `metrics at ${url}; the nodes use ${isAnyPort ? `the ports in ${join(runFolder, RUN_FILES.nodes)}/*/output.log` : 'the following ports'}`;
+
+function managedNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, seedFolder: string, { artifacts }: Flags): ManagedNodes {
+  let isEnding = false;
+  return {
+    stopMsMax: END_MS_MAX,
+    shareBundle: (bundleHash) => children.linkBlob(seedFolder, bundleHash),
+    watch(print, giveUp) {
+      // Once the swarm has formed, it detects a lost node itself. Before that, it would wait for the node until the
+      // timeout.
+      for (const { name, exited, output } of children.nodes) {
+        void exited.then((how) => {
+          if (isEnding || seed.status().phase !== 'forming') return;
+          isEnding = true;
+          for (const line of output().split('\n').filter(Boolean)) print(`${name}: ${line}`);
+          giveUp({ exit: 'capacityNeverReached', message: `${name} exited before the run started (${how})` });
+        });
+      }
+    },
+    async end({ phase, interrupts }) {
+      isEnding = true;
+      // Nodes of a sealed run exit on their own after uploading their artifacts. Otherwise they would wait for a
+      // coordinator that is gone.
+      const uploadMs = artifacts === undefined || interrupts > 1 ? 0 : UPLOAD_MS_MAX;
+      const graceMs = phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0;
+      await Promise.all([children.end(graceMs), scouts.end(Math.min(graceMs, END_MS_MAX))]);
+    },
+    interrupted(interrupts, hasLeft) {
+      // Ctrl-C reaches the whole process group, and kills a node that is still loading.
+      isEnding = true;
+      if (hasLeft) err(interrupts === 1 ? STILL_UPLOADING : 'stopping now');
+      if (interrupts > 2 || (interrupts === 2 && hasLeft)) void children.end(0);
+    },
+  };
+}
+
+/** `argv` holds the arguments after the command name, which are recorded in the run folder. */
+export function command(argv: readonly string[] = []): Command {
+  const runs = new Command('run')
+    .description('run a load test on this machine')
+    .addArgument(
+      new PathArgument('<scenario>', 'scenario file (create one with quilt-swarm new), or a target URL (http, ws, sip or h323)').argParser(
+        scenarioArgument,
+      ),
+    )
+    .addOption(nodesOption())
+    .addOption(workersOption())
+    .addOption(coordinatorTimeoutOption())
+    .addOption(runFolderOption())
+    .option(
+      '--scout <file>',
+      'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable',
+      (path, all: string[]) => [...all, path],
+      [],
+    )
+    .action((file: string, flags: RawRunFlags & OnceFlags, parsed: Command) => {
+      const problems = onceFlagProblems(parsed);
+      if (problems.length > 0) return finishWithProblems(problems);
+      return startWith(flags, async (extras) =>
+        flags.once ? (await import('../../app/once/run-once.ts')).runOnce(file, flags, extras) : runScenario(file, flags, extras, argv),
+      );
+    });
+  for (const option of [...onceOptions(), ...gateOptions()]) runs.addOption(option);
+  return addRunFlags(runs);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(argv), withConsoleDefault(argv));

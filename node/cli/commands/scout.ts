@@ -1,0 +1,133 @@
+// `quilt-swarm scout TICKET`: monitors a host of the system under test for one run, and injects the faults that its
+// `scout.yaml` allows. The node generates no load, never votes and opens no port. It first heals whatever an earlier
+// scout left, and does not join if that fails, because the swarm takes a scout's return as proof that its host is
+// healed.
+
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { err } from '../../adapters/terminal.ts';
+import { formatDuration } from '../../base/duration.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import type { FaultOutcome } from '../../core/fault-injection.ts';
+import { openHostMeters } from '../../faults/scout/meters/meters.ts';
+import { composeNode } from '../../app/compose/compose-node.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { healHostLeftovers, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
+import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
+import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from '../../app/compose/outputs.ts';
+import { ticketArgument } from '../../app/compose/parent-ticket.ts';
+import { hostResultLines } from '../../app/faults/injection-view.ts';
+import { programVersion } from '../../app/program-version.ts';
+import { ownAddresses, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
+import { restartWithLowMemory } from '../../app/faults/scout-low-memory.ts';
+import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
+
+interface Flags extends OutputFlags {
+  readonly allow?: string;
+  readonly label: Readonly<Record<string, string>>;
+  readonly data?: string;
+  readonly journal?: string;
+  readonly withParent?: true;
+}
+
+function printOutcome(what: string, { is, ...details }: FaultOutcome, touched: readonly string[] = []): void {
+  for (const line of hostResultLines(what, { state: is, touched, why: '', commands: [], ...details })) err(line);
+}
+
+/** Returns false if a fault remains or the journal cannot be read. */
+async function maybeHeal(journal: string | undefined): Promise<boolean> {
+  const leftovers = await healHostLeftovers(journal);
+  if (!leftovers.ok) {
+    finishWithProblems(leftovers.problems);
+    return false;
+  }
+  for (const { name, runId, touched, outcome } of leftovers.value) printOutcome(`${name}, left by run ${runId}`, outcome, touched);
+  if (leftovers.value.every(({ outcome }) => outcome.is !== 'stuck')) return true;
+  err('the scout cannot join while this host has unhealed faults');
+  finish('faultNotReverted');
+  return false;
+}
+
+/** Wraps the executor to log every fault, for anyone who watches the host or reads its system log later. */
+const withLogging = (executor: FaultExecutor, onStuck: () => void): FaultExecutor => ({
+  preflight: (fault, peers) => executor.preflight(fault, peers),
+  apply(task, onOutcome) {
+    const { name, text, forMs } = task.fault;
+    err(`injecting ${name}${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${text}`);
+    executor.apply(task, (outcome, atMs) => {
+      onOutcome(outcome, atMs);
+      printOutcome(name, outcome);
+      if (outcome.is === 'stuck') onStuck();
+    });
+  },
+  heal: (id, why) => executor.heal(id, why),
+  renew: (untilMs) => executor.renew(untilMs),
+  close: () => executor.close(),
+});
+
+async function scout(argument: string | undefined, flags: Flags): Promise<void> {
+  const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
+  // Heal before reporting any input error, because the ticket may have expired during a reboot.
+  if (!(await maybeHeal(flags.journal))) return;
+  const host = readScoutHost(flags.allow, flags.label);
+  if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));
+  const outputs = await openOutputs(flags, { keepsRun: false });
+  forgetHeaders();
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const { swarmId } = ticket.value;
+  const file = host.value;
+  const dataFolder = flags.data ?? join('.quilt', `${swarmId}-${process.pid}`);
+  for (const line of scoutHostLines(file)) err(line);
+  const meters = openHostMeters({ file, labels: file.labels, reportError: err });
+  let isStuck = false;
+  const executor = withLogging(openHostFaultExecutor(file, flags.journal), () => {
+    isStuck = true;
+  });
+  err(`joining swarm ${swarmId}; data in ${dataFolder}`);
+  const composed = await composeNode({
+    ...settingsOf(ticket.value),
+    dataFolder,
+    runFolder: join(dataFolder, 'report'),
+    listen: [],
+    announce: [],
+    labels: file.labels,
+    price: null,
+    role: 'scout',
+    isRelayed: true,
+    isPatient: true,
+    version: programVersion(),
+    outputs: outputs.value,
+    host: { ownSeries: meters.take, scout: { hands: executor, addresses: ownAddresses() } },
+  });
+  if (!composed.ok) return finishWithProblems(composed.problems);
+  if (flags.withParent === true) leaveWithParent(composed.value.node);
+  else leaveOnSignals(composed.value.node);
+  if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
+  const watch = watchJoining(composed.value, swarmId);
+  const left = await composed.value.exited;
+  watch.reportLeft(left);
+  await meters.close();
+  finish(isStuck ? 'faultNotReverted' : left.exit);
+}
+
+export function command(): Command {
+  const cli = new Command('scout')
+    .description('monitor a host of the system under test and inject the faults that its scout.yaml allows')
+    .argument('[ticket]', 'ticket printed by quilt-swarm seed, or @FILE (default: $QUILT_TICKET)')
+    .option('--allow <file>', 'scout.yaml that lists what to monitor and which faults are allowed (default: no faults)')
+    .option('--label <name=value>', 'label this host for faults and thresholds; overrides scout.yaml; repeatable', nameValue, {})
+    .option('--data <folder>', 'data folder; reuse it to keep the identity of the scout across restarts')
+    .option(
+      '--journal <folder>',
+      'folder that records active faults and how to undo them (default: $QUILT_JOURNAL, or the folder that heal reads)',
+    )
+    .option('--with-parent', 'undo all faults and exit when standard input closes (used by run)')
+    .action(scout);
+  for (const option of outputOptions()) cli.addOption(option);
+  return cli;
+}
+
+export function run(argv: readonly string[]): Promise<number> {
+  restartWithLowMemory(argv);
+  return runCommand(command(), argv);
+}

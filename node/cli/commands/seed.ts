@@ -1,0 +1,142 @@
+// `quilt-swarm seed`: creates a swarm (swarm key, operator key and ticket) and runs as its first node. The ticket is
+// the only line on standard output; everything else goes to standard error. With --scenario, the run is submitted
+// immediately and starts when the expected nodes have joined.
+
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { err, out } from '../../adapters/terminal.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { makeFolder } from '../../runtime/make-folder.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { openWorkingStore } from '../../app/options/artifact-store.ts';
+import { composeSeed } from '../../app/run/compose-seed.ts';
+import { driveRun } from '../../app/run/drive-run.ts';
+import { withConsoleDefault } from '../../app/options/console-flags.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
+import { type GateFlags, gateOptions } from '../../app/history/gate-flags.ts';
+import { openNodeConsole } from '../../console/node-console.ts';
+import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
+import { makeSwarm } from '../../app/control/operator.ts';
+import { openOutputs } from '../../app/compose/outputs.ts';
+import { prepareRun } from '../../app/run/prepare-run.ts';
+import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
+import { runGateOf } from '../../app/history/run-gate.ts';
+import { holdSignals, leaveEarly } from '../../app/signals.ts';
+import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
+
+interface Flags extends RunFlags, GateFlags, SwarmFlags {
+  readonly expectNodes: number;
+  readonly seeds: number;
+  readonly listen: string;
+  readonly announce?: string;
+  readonly data?: string;
+  readonly label: Readonly<Record<string, string>>;
+  readonly valid?: number;
+  readonly joinWithin: number;
+  readonly scenario?: string;
+  readonly maxCost?: number;
+}
+
+const EXPECTED_MAX = 4096;
+const SEEDS_MAX = 8;
+const VALID_MS_DEFAULT = 24 * 3_600_000;
+
+async function serve(flags: Flags, extras: Extras): Promise<void> {
+  const minNodes = resolveMinNodes(flags.minNodes, flags.expectNodes);
+  if (!minNodes.ok) return finishWithProblems(minNodes.problems);
+  const prepared = flags.scenario === undefined ? ok(null) : await prepareRun(flags.scenario, flags, extras);
+  if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const planned = prepared.value && shardForNodes(prepared.value, flags.expectNodes);
+  const gate = await runGateOf(flags.scenario, flags);
+  if (!gate.ok) return finishWithProblems(gate.problems);
+  const artifacts = await openWorkingStore(flags);
+  if (!artifacts.ok) return finishWithProblems(artifacts.problems);
+  const isInterrupted = holdSignals();
+  const swarm = makeSwarm();
+  const folder = flags.data ?? join('.quilt', `${swarm.swarmId}-seed`);
+  const free = claimFolder(folder);
+  if (!free.ok) return finishWithProblems(free.problems);
+  const outputs = await openOutputs(flags, { keepsRun: true });
+  if (!outputs.ok) return finishWithProblems(outputs.problems);
+  const runFolder = join(folder, 'report');
+  const seed = await composeSeed({
+    swarm,
+    folder,
+    dataFolder: folder,
+    runFolder,
+    listen: [flags.listen],
+    announce: flags.announce === undefined ? [] : [flags.announce],
+    labels: flags.label,
+    expectNodes: flags.expectNodes,
+    minNodes: minNodes.value,
+    coordinatorTimeoutMs: flags.coordinatorTimeout,
+    witnesses: flags.seeds,
+    formMsMax: flags.joinWithin,
+    ticketMs: flags.valid ?? VALID_MS_DEFAULT,
+    isPatient: true,
+    extrasFolder: extras.folder,
+    artifacts: artifacts.value,
+    outputs: outputs.value,
+  });
+  // If nothing ran, delete an automatically created folder, so that its keys are not left lying around.
+  const dropFolder = (): void => {
+    if (flags.data === undefined) rmSync(folder, { recursive: true, force: true });
+  };
+  if (!seed.ok) {
+    dropFolder();
+    return finishWithProblems(seed.problems);
+  }
+  if (isInterrupted()) {
+    await leaveEarly(seed.value, flags);
+    return dropFolder();
+  }
+  out(seed.value.ticket);
+  if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
+  const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
+  err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes${atLeast}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
+  const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
+  finish(await gate.value(exit, runFolder));
+}
+
+/** Fails with QUILT_DATA_FOLDER. */
+function claimFolder(folder: string): Result<null> {
+  try {
+    makeFolder(folder, 0o700);
+  } catch (error) {
+    const message = `cannot create the data folder ${folder}: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'choose another folder with --data' });
+  }
+  if (!existsSync(join(folder, RUN_FILES.operatorKey))) return ok(null);
+  const message = `${folder} already belongs to another swarm: it contains an operator key`;
+  return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'a seed creates a new swarm, so give it a new folder with --data' });
+}
+
+export function command(): Command {
+  const seeds = new Command('seed')
+    .description('start a swarm and print the ticket for joining it')
+    .option('--expect-nodes <count>', 'number of load generator nodes to wait for', wholeNumber(1, EXPECTED_MAX), 1)
+    .addOption(minNodesOption())
+    .option(
+      '--seeds <count>',
+      'number of seeds, including this one; seeds are the first choice for the committee of up to five voters; start the others with join --as-seed',
+      wholeNumber(1, SEEDS_MAX),
+      1,
+    )
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
+    .option('--data <folder>', 'data folder of this node')
+    .option('--valid <duration>', 'how long the ticket is valid (default: 24h)', durationArgument)
+    .addOption(joinWithinOption())
+    .addOption(coordinatorTimeoutOption())
+    .option('--scenario <file>', 'scenario to run when the expected nodes have joined')
+    .addOption(labelOption().default({}))
+    .addOption(maxCostOption())
+    .action((flags: Flags) => startWith(flags, (extras) => serve(flags, extras)));
+  for (const option of gateOptions()) seeds.addOption(option);
+  return addRunFlags(seeds, { quiet: 'hide progress messages', json: 'print the summary as JSON, after the ticket' });
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), withConsoleDefault(argv));

@@ -1,0 +1,196 @@
+// `quilt-swarm size SCENARIO --up-to LOAD`: finds the highest load that passes the thresholds, in a single run on local
+// nodes, joined nodes or cloud instances. It overloads the target on purpose, so the upper limit has no default. Steps
+// go to standard error. The result goes to standard output, and to size.json and size.html in the run folder.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { err, out } from '../../adapters/terminal.ts';
+import { type ExitName, ok, type Problem } from '../../base/errors.ts';
+import { SHARDS_MAX } from '../../plan/plan.ts';
+import { sum } from '../../stats/numbers.ts';
+import { sizePage } from '../../results/render/html/size-page.ts';
+import { searchResultsOf, sizingExitOf } from '../../results/capacity/results.ts';
+import type { Sizing } from '../../results/capacity/types.ts';
+import { formatSearchLoad, formatSizing } from '../../results/capacity/format.ts';
+import { launch, command as launchVerb } from './launch.ts';
+import type { DriveRunOptions } from '../../app/run/drive-run.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
+import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
+import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from '../../app/options/node-options.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { runFlags, startWith } from '../../app/options/run-flags.ts';
+import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
+import { type JoinedFlags, runJoined } from '../../app/capacity/joined.ts';
+import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
+import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
+import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
+import { type RawRunFlags, runPrepared, command as runVerb } from './run.ts';
+
+type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
+
+interface OwnFlags {
+  readonly need?: number;
+  readonly expectNodes?: number;
+}
+
+const LOAD_MAX = 100_000_000;
+
+function loadArgument(text: string): number {
+  const load = Number(text);
+  if (!(load > 0 && load <= LOAD_MAX)) throw new InvalidArgumentError(`Expected a number greater than 0 and at most ${LOAD_MAX}.`);
+  return load;
+}
+
+async function reportResult(
+  search: PreparedSearch,
+  { steps, ending, split, left }: SearchOutcome,
+  folder: string,
+  flags: Flags,
+): Promise<ExitName> {
+  const answers = searchResultsOf(steps, flags.need);
+  const hasRunFailed = ending === 'swarm-failed' && left.exit !== 'stoppedByOperator' && left.exit !== 'pass';
+  const sizing: Sizing = {
+    sizingVersion: 1,
+    scenario: search.run.scenario.name,
+    unit: search.unit,
+    upTo: flags.upTo,
+    ending,
+    ...answers,
+    steps,
+    generator: await generatorSize(search, { steps, split }, flags.need ?? answers.carries?.load ?? 0, flags.mix),
+    notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${left.message}`] : [])],
+  };
+  const json = JSON.stringify(sizing);
+  for (const line of flags.json ? [json] : ['', ...formatSizing(sizing).split('\n'), '']) out(line);
+  try {
+    writeFileSync(join(folder, 'size.json'), `${json}\n`);
+    writeFileSync(join(folder, 'size.html'), sizePage(sizing));
+    if (!flags.quiet) err(`report: ${join(folder, 'size.html')}`);
+  } catch (error) {
+    err(`the result could not be written: ${(error as Error).message}`);
+  }
+  return hasRunFailed ? left.exit : sizingExitOf(sizing);
+}
+
+async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
+  const cloudRequests = flags.on.length === 0 ? ok([]) : parseLaunchRequests(flags.on);
+  if (!cloudRequests.ok) return finishWithProblems(cloudRequests.problems);
+  const prepared = await prepareSearch(file, flags, extras, flags.expectNodes ?? sum(cloudRequests.value.map(({ count }) => count)));
+  if (!prepared.ok) return finishWithProblems(prepared.problems);
+  const search = prepared.value;
+  const { rules, unit } = search;
+  const priced = flags.mix.length === 0 ? null : await instancesInRegions(search.run, flags.mix);
+  if (priced?.ok === false) return finishWithProblems(priced.problems);
+  const print = (text: string): void => (flags.quiet ? undefined : err(text));
+  // Repeating the run from this folder uses the scenario as written.
+  const argv = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
+  const drive = async (init: DriveRunOptions): Promise<ExitName> => {
+    print(
+      `searching from ${rules.from} up to ${formatSearchLoad(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,
+    );
+    return reportResult(search, await driveSearch(init, search, print), init.folder, flags);
+  };
+  const planned = { file, argv, extras, prepared: search.run, drive };
+  if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
+  const { plan } = scaledPlan(search.run, rules.upTo / rules.from);
+  if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
+  // Here --mix only selects the regions for the estimate. The instances are useless without the search in this process,
+  // so there is no committee.
+  const launchFlags = { ...flags, mix: [], committee: 0, onCoordinatorLoss: 'terminate' } as const;
+  return launch(file, launchFlags, extras, [...argv, ...launchArgs(flags)], { ...planned, peak: { scenario: search.highest, plan } });
+}
+
+function launchArgs({ on, host, meshPort, bundlePort, image, maxCost, reserveAddresses }: Flags): string[] {
+  const valued = { '--host': host?.urlHost, '--mesh-port': meshPort, '--bundle-port': bundlePort, '--image': image, '--max-cost': maxCost };
+  return [
+    ...on.flatMap((machines) => ['--on', machines]),
+    ...Object.entries(valued).flatMap(([flag, value]) => (value === undefined ? [] : [flag, String(value)])),
+    ...(reserveAddresses === true ? ['--reserve-addresses'] : []),
+  ];
+}
+
+const LAUNCH_FLAGS = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
+const LOCAL_FLAGS = ['--nodes', '--workers', '--scout'];
+/** Flags that apply to only one kind of swarm, with the flags that select that kind. */
+const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {
+  ...Object.fromEntries(LAUNCH_FLAGS.map((flag) => [flag, ['--on']])),
+  '--listen': ['--expect-nodes'],
+  '--announce': ['--expect-nodes'],
+  '--join-within': ['--expect-nodes', '--on'],
+};
+const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes': [...LOCAL_FLAGS, '--on'], '--on': LOCAL_FLAGS };
+
+/** Checks only the command line, because the environment may hold settings for other commands. */
+function swarmProblems(cli: Command): Problem[] {
+  const typed = cli.options.filter((option) => cli.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
+  const isTyped = (flag: string): boolean => typed.includes(flag);
+  const hint = 'nodes either run on this machine (--nodes), join (--expect-nodes) or are cloud instances (--on)';
+  return typed
+    .flatMap((flag) => [
+      ...(ONLY_WITH[flag]?.some(isTyped) === false ? [`${flag} needs ${ONLY_WITH[flag].join(' or ')}`] : []),
+      ...(NOT_WITH[flag] ?? []).filter(isTyped).map((other) => `${other} cannot be combined with ${flag}`),
+    ])
+    .map((message) => ({ code: 'QUILT_SIZE', message, hint }));
+}
+
+export function command(): Command {
+  const shared = runFlags();
+  const collect = (text: string, all: readonly string[]): string[] => [...all, text];
+  const launches = launchVerb();
+  const cli: Command = new Command('size')
+    .description('find the highest load that passes the thresholds; the search overloads the target')
+    .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
+    .requiredOption(
+      '--up-to <load>',
+      'maximum load to test, in virtual users (or new users per second if every group has a rate)',
+      loadArgument,
+    )
+    .option('--from <load>', 'starting load (default: 1/16 of --up-to)', loadArgument)
+    .option('--need <load>', 'required load: estimate the target and generator capacity for it, and exit 99 unless it passes', loadArgument)
+    .option(
+      '--precision <percent>',
+      'stop when the highest passing and lowest failing loads are this close, e.g. 10%',
+      wholePercent(1, 100),
+      5,
+    )
+    .addOption(new Option('--hold <duration>', 'time to measure at each load level').argParser(durationArgument).default(10_000, '10s'))
+    .addOption(new Option('--for <duration>', 'time limit for the whole search').argParser(durationArgument).default(900_000, '15m'))
+    .addOption(
+      new Option('--mix <cloud:region>', 'cloud region for the estimate of load generator instances; repeatable')
+        .argParser(collect)
+        .default([], 'one region per cloud provider'),
+    )
+    .option('--scout <file>', 'start a local scout (monitoring and fault agent) with this scout.yaml; repeatable', collect, [])
+    .addOption(shared.variable.option)
+    .addOption(shared.tag.option)
+    .addOption(shared.with.option)
+    .addOption(nodesOption())
+    .addOption(workersOption())
+    .option(
+      '--expect-nodes <count>',
+      'print a ticket and wait for this many nodes to join, instead of starting local nodes',
+      wholeNumber(1, SHARDS_MAX),
+    )
+    .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
+    .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
+    .addOption(joinWithinOption())
+    .addOption(coordinatorTimeoutOption())
+    .addOption(runFolderOption())
+    .option('--quiet', 'hide the steps and print only the result')
+    .option('--json', 'print the result as JSON, after the ticket if there is one')
+    .action((file: string, own: Flags) => {
+      const problems = swarmProblems(cli);
+      if (problems.length > 0) return finishWithProblems(problems);
+      // The other flags of `run` and `launch` keep their defaults.
+      const flags = { ...launches.opts(), ...runVerb().opts(), ...own };
+      return startWith(flags, (extras) => size(file, flags, extras));
+    });
+  for (const option of launches.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);
+  return cli;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

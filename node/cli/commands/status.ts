@@ -1,0 +1,141 @@
+// `quilt-swarm status`: shows the status of a running swarm, queried through any of its nodes. --watch keeps polling.
+// For a finished run, it prints the stored summary.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { renderDashboard } from '../../results/render/terminal/live/dashboard.ts';
+import { statusNodeLines } from '../../app/control/status-nodes.ts';
+import { createStyle, type Style } from '../../results/render/terminal/style.ts';
+import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
+import { columns, isTty, out, write } from '../../adapters/terminal.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { ok, type Problem } from '../../base/errors.ts';
+import type { OperatorCommand } from '../../core/messages.ts';
+import type { StatusView } from '../../runtime/control-handler.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
+import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { keyOption, sendOperatorCommandTo } from '../../app/control/send-command.ts';
+import { startLiveDashboard, wantsColor } from '../../app/run/live-dashboard.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { listenToRunKeys } from '../../app/run/run-keys.ts';
+
+interface Flags {
+  readonly watch?: boolean;
+  readonly key?: string;
+  readonly json?: boolean;
+  readonly color: boolean;
+}
+
+const WATCH_MS = 1000;
+const POLL_MS = 100;
+const ROWS_MAX = 30;
+const EVENTS_SHOWN = 8;
+
+function statusLines(status: StatusView, style: Style): string[] {
+  const lines = renderDashboard(status.board, { columns: columns(), rows: ROWS_MAX }, style);
+  lines.push(style.dim(` run ${sanitizeLine(status.runId ?? '-')}, ${status.shardsOwned} of ${status.shards} shards owned`));
+  lines.push(...statusNodeLines(status, columns(), style));
+  const startMs = status.sinceT0Ms === null ? null : status.sinceT0Ms;
+  for (const { text, level } of status.notes.slice(-EVENTS_SHOWN)) {
+    lines.push(` ${level === 'info' ? style.dim('·') : style.warn('!')} ${sanitizeLine(text)}`);
+  }
+  if (startMs === null) lines.push(style.dim(' the load has not started'));
+  return lines;
+}
+
+function show(status: StatusView, flags: Flags, style: Style): void {
+  if (flags.json) out(JSON.stringify(status));
+  else write(`${statusLines(status, style).join('\n')}\n`);
+}
+
+/** Prints the summary of a finished run. Returns false if its folder has none. */
+function showFinished(folder: string | null, flags: Flags): boolean {
+  if (folder === null) return false;
+  const path = join(folder, flags.json ? RUN_FILES.summary : RUN_FILES.summaryText);
+  if (!existsSync(path)) return false;
+  const text = readFileSync(path, 'utf8');
+  // Strip control characters, because the folder may be untrusted.
+  write(flags.json ? text : text.split('\n').map(sanitizeLine).join('\n'));
+  return true;
+}
+
+/** Shows the live dashboard, as `run` does, until the run ends. Keys control the run if the operator's key is available. */
+async function watchLive(target: ControlTarget, where: string | undefined, flags: Flags): Promise<Problem | null> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  let last: StatusView | null = null;
+  let problem: Problem | null = null;
+  const dashboard = startLiveDashboard({
+    clock,
+    color: wantsColor(flags.color),
+    plain: false,
+    async status() {
+      const status = await queryNode<StatusView>(target, { ask: 'status' });
+      if (status.ok) last = status.value;
+      else problem = status.problems[0] ?? null;
+      return last;
+    },
+  });
+  let isInterrupted = false;
+  const sendCommand = (order: OperatorCommand): void => {
+    sendOperatorCommandTo(where, flags.key, () => ok(order)).then((given) => {
+      for (const { message, hint } of given.ok ? [] : given.problems) dashboard.print(`${message}  (${hint ?? ''})`);
+    });
+  };
+  const stopKeys = listenToRunKeys({
+    // Commands include the run ID, so keys have no effect until it is known.
+    runId: () => last?.runId ?? '',
+    sendCommand,
+    status: () => last,
+    interrupt: () => {
+      isInterrupted = true;
+    },
+    print: (text) => dashboard.print(text),
+  });
+  while (problem === null && !isInterrupted) await wait(clock, POLL_MS);
+  stopKeys();
+  dashboard.stop();
+  return isInterrupted ? null : problem;
+}
+
+async function watch(target: ControlTarget, where: string | undefined, flags: Flags): Promise<void> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  const style = createStyle(wantsColor(flags.color));
+  for (;;) {
+    const status = await queryNode<StatusView>(target, { ask: 'status' });
+    if (!status.ok) {
+      if (!showFinished(target.folder, flags)) finishWithProblems(status.problems);
+      return;
+    }
+    if (flags.watch && !flags.json && isTty()) {
+      const over = await watchLive(target, where, flags);
+      if (over !== null && !showFinished(target.folder, flags)) finishWithProblems([over]);
+      return;
+    }
+    show(status.value, flags, style);
+    if (!flags.watch) return;
+    await wait(clock, WATCH_MS);
+  }
+}
+
+async function status(where: string | undefined, flags: Flags): Promise<void> {
+  const target = await findTarget(where);
+  if (!target.ok) return finishWithProblems(target.problems);
+  await watch(target.value, where, flags);
+  await target.value.close();
+}
+
+export function command(): Command {
+  return new Command('status')
+    .description('show the status of a swarm')
+    .addArgument(new PathArgument('[where]', 'run folder, data folder or ticket (default: the latest run)'))
+    .option('-w, --watch', 'show the live view; with the operator key, press + - p q Q to control the run')
+    .addOption(keyOption())
+    .option('--json', 'print the status as JSON, one line per update')
+    .option('--no-color', 'disable colored output')
+    .action(status);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -1,0 +1,105 @@
+// `quilt-swarm trend [FOLDER|STORE]`: finds the builds at which a scenario's metrics changed, and by how much
+// (report/trend). The exit code only shows whether there were runs to analyze, unless --fail-within makes it a gate.
+
+import { Command } from 'commander';
+import { out } from '../../adapters/terminal.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { openSummaryFile } from '../../results/outputs/summary-file.ts';
+import { trendPage } from '../../results/render/html/trend-page.ts';
+import type { Tags } from '../../stats/stats-types.ts';
+import { type FoundRun, gateExit, trendOf } from '../../results/trend/trend.ts';
+import type { Trend } from '../../results/trend/types.ts';
+import { trendHeadline, trendLines } from '../../results/trend/format.ts';
+import { planWarning } from '../../results/render/view/run-pairs.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
+import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
+import type { OpenFlags } from '../../app/report/open-run.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { readHistory } from '../../app/history/run-history.ts';
+
+interface Flags extends OpenFlags {
+  readonly scenario?: string;
+  readonly tag: Tags;
+  readonly last: number;
+  readonly minStep: number;
+  readonly withTainted?: boolean;
+  readonly failWithin?: number;
+  readonly out: readonly string[];
+  readonly json?: boolean;
+  readonly line?: boolean;
+}
+
+/** The search is quadratic in the number of runs. */
+const RUNS_MAX = 1000;
+
+function chosenRuns(where: string, all: readonly FoundRun[], { scenario, tag }: Flags): Result<readonly FoundRun[]> {
+  const refuse = (holds: string, hint: string) => fail({ code: 'QUILT_NO_RUN', message: `${where} holds ${holds}`, hint });
+  if (all.length === 0) return refuse('no run with a summary', 'specify a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
+  const tagged = all.filter(({ summary }) => Object.entries(tag).every(([name, value]) => summary.run.tags[name] === value));
+  if (tagged.length === 0) return refuse('no run with these tags', 'tag runs with quilt-swarm run --tag NAME=VALUE');
+  const byName = Map.groupBy(tagged, ({ summary }) => summary.run.scenario);
+  const hint = `select one with --scenario: ${[...byName.keys()].slice(0, 20).join(', ')}`;
+  if (scenario === undefined) return byName.size === 1 ? ok(tagged) : refuse(`runs of ${byName.size} scenarios`, hint);
+  const named = byName.get(scenario);
+  return named === undefined ? refuse(`no run of ${scenario}`, hint) : ok(named);
+}
+
+function openFile(text: string): Result<(trend: Trend) => void> {
+  const [, name, path = ''] = /^(html|json)=(.*)$/s.exec(text) ?? [];
+  if (name === undefined)
+    return fail({ code: 'QUILT_OUT', message: `--out ${text}: trend has no such output`, hint: 'html=FILE or json=FILE' });
+  const opened = openSummaryFile(name, path);
+  return opened.ok ? ok((trend) => opened.value(name === 'html' ? trendPage(trend) : `${JSON.stringify(trend)}\n`)) : opened;
+}
+
+async function showTrend(where: string, flags: Flags): Promise<void> {
+  const history = await readHistory(where, flags);
+  if (!history.ok) return finishWithProblems(history.problems);
+  const readable = history.value.filter((each) => 'summary' in each);
+  const found = chosenRuns(where, readable, flags);
+  if (!found.ok) return finishWithProblems(found.problems);
+  const files = flags.out.map(openFile);
+  const problems = files.flatMap((file) => (file.ok ? [] : file.problems));
+  if (problems.length > 0) return finishWithProblems(problems);
+  const runs = { found: found.value, unreadable: history.value.filter((each) => 'why' in each) };
+  const trend = trendOf({
+    ...runs,
+    isSamePlan: (one, other) => planWarning(one, other) === null,
+    stepMin: flags.minStep / 100,
+    runsMax: flags.last,
+    keepsTainted: flags.withTainted === true,
+  });
+  if (flags.json) out(JSON.stringify(trend));
+  else for (const line of flags.line ? [trendHeadline(trend)] : trendLines(trend)) out(sanitizeLine(line));
+  if (flags.failWithin !== undefined) finish(gateExit(trend, runs, flags.failWithin));
+  for (const file of files) if (file.ok) file.value(trend);
+}
+
+export function command(): Command {
+  const trends = new Command('trend')
+    .description('find the builds at which the results of a scenario regressed or improved')
+    .addArgument(
+      new PathArgument('[folder]', 'folder of runs or summaries, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX').default(
+        'runs',
+      ),
+    )
+    .option('--scenario <name>', 'scenario to analyze if the runs belong to several')
+    .option('--tag <name=value>', 'include only runs with this tag; repeatable', nameValue, {})
+    .option('--last <runs>', 'number of most recent runs to analyze', wholeNumber(1, RUNS_MAX), 200)
+    .option('--min-step <percent>', 'minimum change to report', wholePercent(0, 1000), 5)
+    .option('--with-tainted', 'include tainted runs, whose measurements are unreliable')
+    .option(
+      '--fail-within <runs>',
+      'exit 99 if a regression began within this many recent runs and still persists',
+      wholeNumber(1, RUNS_MAX),
+    )
+    .option('--out <name=file>', 'also write the result to html=FILE or json=FILE; repeatable', (text, all: string[]) => [...all, text], [])
+    .option('--line', 'print a one-line result for CI')
+    .option('--json', 'print runs, metrics, step changes and drifts as JSON')
+    .action(showTrend);
+  for (const option of s3Options()) trends.addOption(option);
+  return trends;
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

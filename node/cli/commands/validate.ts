@@ -1,0 +1,66 @@
+// `quilt-swarm validate FILE...`: lists every problem in the scenario files, each with its line, key and hint, and
+// exits with 104 if there is any. It also prints the fault schedule. `--schema` prints the JSON Schema for editors
+// instead.
+
+import { Command } from 'commander';
+import { editorSchemaText } from '../../scenario/json-schema.ts';
+import { err, out, write } from '../../adapters/terminal.ts';
+import type { Problem } from '../../base/errors.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { openExtras, withOption } from '../../app/options/extras.ts';
+import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
+import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { readScenarioFile } from '../../app/plan/read-scenario.ts';
+
+interface Flags {
+  readonly variable: Readonly<Record<string, string>>;
+  readonly scout: readonly string[];
+  readonly with: readonly string[];
+  readonly json?: boolean;
+  readonly schema?: boolean;
+}
+
+async function validate(files: readonly string[], flags: Flags, command: Command): Promise<void> {
+  if (flags.schema) return write(editorSchemaText([...(await loadEndpointTypes()).values()], await loadFaultTypes()));
+  if (files.length + flags.scout.length === 0) command.error("error: missing required argument 'file'");
+  const extras = await openExtras(flags.with);
+  if (!extras.ok) return finishWithProblems(extras.problems);
+  const hosts = await readHosts(flags.scout);
+  const problems: Problem[] = hosts.ok ? [] : [...hosts.problems];
+  if (hosts.ok && files.length === 0 && !flags.json) for (const path of flags.scout) err(`${path}: valid`);
+  for (const file of files) {
+    const read = await readScenarioFile(file, flags.variable, extras.value.folder);
+    if (!read.ok) {
+      problems.push(...read.problems);
+      continue;
+    }
+    const { scenario, text } = read.value;
+    const faults = scenario.timetable && (await planFaults(scenario.timetable, hosts.ok ? hosts.value : [], { text, file }));
+    problems.push(...(faults?.problems ?? []));
+    if (flags.json) continue;
+    if (faults !== undefined) for (const line of renderFaultPlan(faults.plan)) err(line);
+    if (faults === undefined || faults.problems.length === 0) err(`${file}: valid`);
+  }
+  extras.value.close();
+  if (flags.json) out(JSON.stringify({ ok: problems.length === 0, problems }));
+  if (problems.length === 0) return;
+  if (flags.json) finish('badConfiguration');
+  else finishWithProblems(problems);
+}
+
+export function command(): Command {
+  return new Command('validate')
+    .description('check scenario files and list every problem with its line number and a hint')
+    .addArgument(new PathArgument('[file...]', 'scenario files'))
+    .option('-e, --variable <NAME=VALUE>', 'set a scenario variable; repeatable', nameValue, {})
+    .addOption(withOption())
+    .addOption(scoutOption())
+    .option('--json', 'print the problems as JSON')
+    .option('--schema', 'print the JSON Schema for scenario files')
+    .action(validate);
+}
+
+export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv);

@@ -1,0 +1,165 @@
+// Generates completion scripts for bash, zsh and fish from the command definitions. An option completes as a path if
+// its placeholder is `<file>` or `<folder>`, and an argument if it is a PathArgument. Choices complete as themselves.
+
+import { type Argument, type Command, Help, type Option } from 'commander';
+import { PathArgument } from '../app/options/path-argument.ts';
+
+/** The completions for one position: nothing, paths, or a list of words. */
+type Completion = 'nothing' | 'file' | 'folder' | readonly string[];
+
+function completionOf({ flags, argChoices }: Option): Completion {
+  const placeholder = /[<[](file|folder)[\]>]/.exec(flags)?.[1];
+  return argChoices ?? (placeholder as 'file' | 'folder' | undefined) ?? 'nothing';
+}
+
+const completionOfArgument = (argument: Argument): Completion =>
+  argument.argChoices ?? (argument instanceof PathArgument ? 'file' : 'nothing');
+
+interface Flag {
+  /** Including dashes, with the short name first. */
+  readonly names: readonly string[];
+  readonly about: string;
+  /** Null if the flag takes no value or an optional one, so the next word may be an argument. */
+  readonly value: Completion | null;
+}
+
+interface CommandSpec {
+  readonly name: string;
+  readonly about: string;
+  readonly flags: readonly Flag[];
+  readonly arguments: Completion;
+}
+
+const specOf = (command: Command): CommandSpec => ({
+  name: command.name(),
+  about: command.description(),
+  flags: new Help().visibleOptions(command).map((option) => ({
+    names: [option.short, option.long].filter((name) => name !== undefined),
+    about: option.description,
+    value: option.required ? completionOf(option) : null,
+  })),
+  // One completion for all positions. In commands with several arguments, the later ones or all of them are paths.
+  arguments: command.registeredArguments.map(completionOfArgument).find((completion) => completion !== 'nothing') ?? 'nothing',
+});
+
+const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\''`)}'`;
+
+/** Returns the cases for completing a flag's value, with one line for all flags that complete alike. */
+function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
+  const places = new Map<string, string[]>();
+  const add = (place: string, completion: Completion): void => {
+    const action = typeof completion === 'string' ? completion : `words='${completion.join(' ')}'`;
+    places.set(action, [...(places.get(action) ?? []), place]);
+  };
+  for (const { name, flags } of commandSpecs)
+    for (const { names, value } of flags) if (value !== null) for (const each of names) add(`'${name} ${each}'`, value);
+  const actions: Readonly<Record<string, string>> = {
+    file: 'return',
+    folder: 'compopt -o dirnames +o default 2>/dev/null; return',
+    nothing: ':',
+  };
+  return [...places].map(([action, at]) => `    ${at.join('|')}) ${actions[action] ?? action} ;;`);
+}
+
+function bash(commandSpecs: readonly CommandSpec[]): string {
+  const commandCases = commandSpecs.map(({ name, flags, arguments: completion }) => {
+    const words = flags.flatMap(({ names }) => names).join(' ');
+    const argument = typeof completion === 'string' ? (completion === 'nothing' ? ':' : 'return') : `words='${completion.join(' ')}'`;
+    return `    ${quoted(`${name} `)}*) case $cur in -*) words='${words}' ;; *) ${argument} ;; esac ;;`;
+  });
+  // `return` falls back to the shell's file completion, and every other path disables it. Bash splits `--flag=value`
+  // into three words.
+  return `# bash completion of quilt-swarm, made by: quilt-swarm completion bash
+_quilt_swarm() {
+  local cur=\${COMP_WORDS[COMP_CWORD]} prev=\${COMP_WORDS[COMP_CWORD - 1]} words=
+  if [[ $cur == = ]]; then cur=; elif [[ $prev == = ]]; then prev=\${COMP_WORDS[COMP_CWORD - 2]}; fi
+  if ((COMP_CWORD == 1)); then
+    words='${commandSpecs.map(({ name }) => name).join(' ')} --help --version'
+  else
+    case "\${COMP_WORDS[1]} $prev" in
+${[...bashCases(commandSpecs), ...commandCases].map((line) => `  ${line}`).join('\n')}
+    esac
+  fi
+  compopt +o default 2>/dev/null
+  COMPREPLY=($(compgen -W "$words" -- "$cur"))
+}
+complete -o default -F _quilt_swarm quilt-swarm
+`;
+}
+
+const zshText = (text: string): string => text.replace(/[[\]:\\]/g, String.raw`\$&`);
+
+function zshAction(completion: Completion): string {
+  if (typeof completion !== 'string') return `(${completion.join(' ')})`;
+  return { nothing: ' ', file: '_files', folder: '_files -/' }[completion];
+}
+
+function zsh(commandSpecs: readonly CommandSpec[]): string {
+  const cases = commandSpecs.map(({ name, flags, arguments: completion }) => {
+    const specs = flags.flatMap(({ names, about, value }) =>
+      names.map((each) => {
+        const takesValue = value === null ? '' : `:value:${zshAction(value)}`;
+        // Flags with a value are treated as repeatable, as most are.
+        const start = value === null ? each : `*${each}${each.startsWith('--') ? '=' : '+'}`;
+        return quoted(`${start}[${zshText(about)}]${takesValue}`);
+      }),
+    );
+    return `    ${name}) _arguments ${[...specs, quoted(`*:argument:${zshAction(completion)}`)].join(' ')} ;;`;
+  });
+  return `#compdef quilt-swarm
+# zsh completion of quilt-swarm, made by: quilt-swarm completion zsh
+_quilt_swarm() {
+  if ((CURRENT == 2)); then
+    local -a verbs=(${commandSpecs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
+    _describe verb verbs
+    return
+  fi
+  local verb=$words[2]
+  shift words
+  ((CURRENT--))
+  case $verb in
+${cases.join('\n')}
+  esac
+}
+# Read from a folder of $fpath it is the function itself; sourced, it has to be made known.
+if [[ $funcstack[1] == _quilt-swarm ]]; then _quilt_swarm "$@"; else compdef _quilt_swarm quilt-swarm; fi
+`;
+}
+
+function fishValue(value: Completion | null): string {
+  if (value === null) return '';
+  if (typeof value !== 'string') return ` -x -a ${quoted(value.join(' '))}`;
+  return { nothing: ' -x', file: ' -r -F', folder: " -x -a '(__fish_complete_directories)'" }[value];
+}
+
+function fish(commandSpecs: readonly CommandSpec[]): string {
+  const lines = commandSpecs.flatMap(({ name, about, flags, arguments: completion }) => {
+    const within = `complete -c quilt-swarm -n '__fish_seen_subcommand_from ${name}'`;
+    const argument =
+      completion === 'nothing' ? [] : [`${within}${typeof completion === 'string' ? ' -F' : ` -a ${quoted(completion.join(' '))}`}`];
+    return [
+      `complete -c quilt-swarm -n __fish_use_subcommand -a ${name} -d ${quoted(about)}`,
+      ...flags.map(({ names, about: flagAbout, value }) => {
+        const spelt = names.map((each) => (each.startsWith('--') ? `-l ${each.slice(2)}` : `-s ${each.slice(1)}`)).join(' ');
+        return `${within} ${spelt}${fishValue(value)} -d ${quoted(flagAbout)}`;
+      }),
+      ...argument,
+    ];
+  });
+  return `# fish completion of quilt-swarm, made by: quilt-swarm completion fish\ncomplete -c quilt-swarm -f\n${lines.join('\n')}\n`;
+}
+
+const scripts = { bash, zsh, fish } as const;
+export type Shell = keyof typeof scripts;
+
+const from =
+  (write: (commandSpecs: readonly CommandSpec[]) => string) =>
+  (commands: readonly Command[]): string =>
+    write(commands.map(specOf));
+
+/** Script generators by shell. */
+export const completionScripts: Readonly<Record<Shell, (commands: readonly Command[]) => string>> = {
+  bash: from(bash),
+  zsh: from(zsh),
+  fish: from(fish),
+};

@@ -1,7 +1,0 @@
-// The outputs that write a file of rows, by name. They have a separate table because the statistics thread starts them.
-
-import { csv } from '../../outputs/csv.ts';
-import { json } from '../../outputs/json.ts';
-import type { RunOutputTypes } from '../../outputs/output.ts';
-
-export const RUN_OUTPUTS: RunOutputTypes = { json, csv };

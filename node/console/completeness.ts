@@ -1,0 +1,15 @@
+// Decides which of two reports of the same run is more complete. An isolated node writes a local report, which may
+// arrive before or after the swarm's, so the latest report is not necessarily the best. Both the page and the server
+// use this rule.
+
+import type { Summary } from '../results/schemas/summary-types.ts';
+
+/** Returns whether the report covers the whole swarm, so that no better one will follow. */
+export const coversWholeSwarm = ({ run }: Summary): boolean => run.madeAloneBy === undefined;
+
+/** Returns false for reports of different runs. */
+export function isMoreComplete(report: Summary, before: Summary): boolean {
+  if (report.run.runId !== before.run.runId) return false;
+  if (coversWholeSwarm(report) !== coversWholeSwarm(before)) return coversWholeSwarm(report);
+  return report.integrity.windows > before.integrity.windows;
+}

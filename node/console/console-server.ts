@@ -1,0 +1,256 @@
+// Assembles the web console from its data source (any node of a swarm, through a run folder or a ticket), its sessions
+// and its server. `quilt-swarm console` and the --console flag use it. The console is a client of the swarm, not a
+// member, so closing it does not affect the swarm.
+
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import type { ActionResponse, CommandRequest, StartedProcessView } from './protocol.ts';
+import { createConsole } from './server/app.ts';
+import type { Catapult } from './server/catapult.ts';
+import { createLiveFeed, type FeedSource, type LiveFeed } from './server/live-feed.ts';
+import { type ConsoleRole, createSessions } from './server/sessions.ts';
+import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
+import { childEnvironment } from '../adapters/environment.ts';
+import { createPersistedText } from '../adapters/persisted-text.ts';
+import { err } from '../adapters/terminal.ts';
+import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { shellJoin } from '../base/shell-quote.ts';
+import { breakArgv } from '../plan/fault-format.ts';
+import type { RunReport, TimelineResponse } from '../runtime/statistics/collector.ts';
+import { loadFaultTypes } from '../runtime/registry/fault-registry.ts';
+import type { LogTail, StatusView } from '../runtime/control-handler.ts';
+import { createRuntimeClock } from '../runtime/runtime-clock.ts';
+import { type ControlTarget, queryNode } from '../app/control/control-client.ts';
+import { entryPaths } from '../app/entry-paths.ts';
+import { buildBreakCommand, buildHealCommand, makeCommandId } from '../app/faults/fault-commands.ts';
+import { runIdOf, sendOperatorCommandTo, unknownGroup } from '../app/control/send-command.ts';
+import { programVersion } from '../app/program-version.ts';
+import { reportOf, timelineOf } from '../app/report/run-results.ts';
+import { readStartRecord } from '../app/report/start-record.ts';
+
+export interface ConsoleOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly tls: { readonly cert: string; readonly key: string } | null;
+  /** Additional host names that browsers use. */
+  readonly hosts: readonly string[];
+  /** Returns the swarm that is currently watched. */
+  readonly target: () => ControlTarget | null;
+  /** Returns the run folder or ticket as commands take it, or null for the latest run. */
+  readonly where: () => string | null;
+  readonly keyPath: string | undefined;
+  readonly canSteer: boolean;
+  readonly catapult: Catapult | null;
+  /** File for the hashed sessions, so that open pages survive a restart. If null, sessions end with this process. */
+  readonly sessionsPath: string | null;
+  /** A sentence that explains how to get a new link after one is used. By default it suggests starting another console. */
+  readonly nextLink?: string;
+  /** Revokes the stored sessions, links and tokens. */
+  readonly forget?: boolean;
+}
+
+/** A node that serves the console uses its terminal's keys for other functions. */
+const NEW_LINK_HINT = 'For a new link, start a separate console: quilt-swarm console with the run folder or the ticket.';
+
+export interface RunningConsole {
+  /** Returns a single-use link with operator access. */
+  link(): string;
+  /** Returns a reusable, read-only link. */
+  shareLink(): string;
+  /** Returns an API token for the Authorization: Bearer header. */
+  token(role: ConsoleRole): string;
+  /** Switches to watching another run. */
+  restart(): void;
+  /** Sends the final state to all viewers. */
+  finish(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/**
+ * Returns the folder of the web page: next to the built program, or in dist/ when running from the sources, where it is
+ * built on demand.
+ */
+function pageFolder(): string {
+  const { node } = entryPaths();
+  const isSource = existsSync(join(dirname(node), 'main.ts'));
+  const folder = join(dirname(node), ...(isSource ? ['..', 'dist'] : []), 'console');
+  if (isSource && !existsSync(join(folder, 'index.html'))) {
+    err('building the console page (first use only)');
+    const built = spawnSync(process.execPath, [join(dirname(node), '..', 'tools', 'build-page.ts'), folder], {
+      encoding: 'utf8',
+      env: childEnvironment(),
+    });
+    if (built.status !== 0) err(`the page could not be built: ${built.stderr.trim()}`);
+  }
+  return folder;
+}
+
+/** Queries the swarm, and falls back to the run folder when no node responds. */
+const sourceOf = (target: ControlTarget): FeedSource => ({
+  id: target.folder ?? 'a ticket',
+  folder: target.folder,
+  isRemote: target.folder === null,
+  isOneMachine: target.folder !== null && readStartRecord(target.folder)?.verb === 'run',
+  status: () => queryNode<StatusView>(target, { ask: 'status' }),
+  timeline: async (fromMs) => {
+    const response = await queryNode<TimelineResponse>(target, fromMs === undefined ? { ask: 'timeline' } : { ask: 'timeline', fromMs });
+    if (response.ok || fromMs !== undefined || target.folder === null) return response;
+    const stored = await timelineOf(target.folder);
+    return stored.ok ? stored : response;
+  },
+  report: async () => {
+    const response = await queryNode<RunReport>(target, { ask: 'report' });
+    const stored = response.ok || target.folder === null ? null : await reportOf(target.folder);
+    return stored === null ? response : ok(stored);
+  },
+  log: (node) => queryNode<LogTail>(target, { ask: 'log', node }),
+});
+
+/** Falls back to the last cached data when the swarm is gone. */
+const withCachedFallback = (from: FeedSource, { known }: Pick<LiveFeed, 'known'>): FeedSource => ({
+  ...from,
+  async timeline(fromMs) {
+    const response = await from.timeline(fromMs);
+    return response.ok || known.timeline === null ? response : ok(known.timeline);
+  },
+  async report() {
+    const response = await from.report();
+    return response.ok || known.report === null ? response : ok(known.report);
+  },
+});
+
+/** Fails with QUILT_CONSOLE_PORT. */
+export async function startConsole(options: ConsoleOptions): Promise<Result<RunningConsole>> {
+  const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
+  const { sessionsPath } = options;
+  const keeper =
+    sessionsPath === null
+      ? {}
+      : { keeper: createPersistedText(sessionsPath, (why) => err(`users will have to log in again after a restart: ${why}`)) };
+  const sessions = createSessions({ wallNowMs, ...keeper });
+  if (options.forget === true) sessions.revokeAll();
+  const source = (): FeedSource | null => {
+    const target = options.target();
+    return target === null ? null : sourceOf(target);
+  };
+  const kept = (): FeedSource | null => {
+    const from = source();
+    return from === null ? null : withCachedFallback(from, feed);
+  };
+  const started = (): StartedProcessView | null => options.catapult?.started() ?? null;
+  const waiting = (): string => {
+    const view = started();
+    if (view?.isRunning === true) return view.verb === 'launch' ? 'instances are being launched' : 'the swarm is forming';
+    return view?.hasFailed === true ? 'the command exited before a run started' : 'no run is active';
+  };
+  const feed = createLiveFeed({ source, waiting, started, wallNowMs, after: clock.after });
+  const { catapult, canSteer, tls, hosts } = options;
+  const { app, close } = await createConsole({
+    version: programVersion(),
+    pageFolder: pageFolder(),
+    sessions,
+    feed,
+    canSteer,
+    hosts,
+    tls,
+    mode: () => (catapult === null ? 'watch' : 'catapult'),
+    swarmId: () => feed.known.swarmId,
+    after: clock.after,
+    order: (request) => executeCommand(options, request),
+    wallNowMs,
+    source: kept,
+    catapult,
+    onStarted: () => feed.restart(),
+    newLinkHint: options.nextLink ?? NEW_LINK_HINT,
+    watchedArgs: () => (catapult === null ? runArguments(options) : []),
+  });
+  try {
+    await app.listen({ host: options.host, port: options.port });
+  } catch (error) {
+    await close();
+    const message = `the console cannot listen on ${options.host} port ${options.port}: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_CONSOLE_PORT', message, hint: 'choose another address with --listen, or port 0 for any free port' });
+  }
+  const address = app.server.address();
+  const port = typeof address === 'object' && address !== null ? address.port : options.port;
+  const shown = hosts[0] ?? (options.host === '0.0.0.0' ? '127.0.0.1' : options.host);
+  const origin = `${tls === null ? 'http' : 'https'}://${shown.includes(':') ? `[${shown}]` : shown}:${port}`;
+  return ok({
+    link: () => `${origin}/login#${sessions.code('operator')}`,
+    shareLink: () => `${origin}/login#${sessions.code('reader')}`,
+    token: (role) => sessions.token(role),
+    restart: () => feed.restart(),
+    finish: () => feed.finish(),
+    async close() {
+      feed.close();
+      await close();
+    },
+  });
+}
+
+/** Lead time, so that every node receives a scale command before it takes effect. */
+const SCALE_LEAD_MS = 1500;
+
+async function executeCommand({ where, keyPath, catapult }: ConsoleOptions, request: CommandRequest): Promise<Result<ActionResponse>> {
+  if (request.order === 'interrupt') return interruptStarted(catapult) ?? fail(NOTHING_STARTED);
+  const location = where();
+  const faultId = makeCommandId();
+  const types = request.order === 'break' ? await loadFaultTypes() : new Map();
+  const given = await sendOperatorCommandTo(location ?? undefined, keyPath, (status) => {
+    const runId = runIdOf(status);
+    if (!runId.ok) return runId;
+    if (request.runId !== undefined && request.runId !== runId.value) return fail(anotherRun(request.runId, runId.value));
+    if (request.order === 'stop') return ok({ order: 'stop', runId: runId.value, mode: request.mode, reason: 'from the console' });
+    if (request.order === 'break') return buildBreakCommand(status, faultId, request, types);
+    if (request.order === 'heal') return buildHealCommand(status, faultId, request.fault ?? null);
+    if (status.sinceT0Ms === null || status.phase !== 'running')
+      return fail({
+        code: 'QUILT_NOT_RUNNING',
+        message: `the run is ${status.phase}`,
+        hint: 'load can be scaled only while the run is running',
+      });
+    const unknown = unknownGroup(status, request.group);
+    if (unknown !== null) return fail(unknown);
+    const scale = { group: request.group, factor: request.factor, atMs: Math.max(0, status.sinceT0Ms) + SCALE_LEAD_MS };
+    return ok({ order: 'scale', runId: runId.value, scale });
+  });
+  // While instances are being launched there is no run to stop, so interrupt the launcher.
+  const isUnnamed = request.order === 'stop' && request.runId === undefined && catapult?.started()?.isOfOthers !== true;
+  if (!given.ok) return (isUnnamed ? interruptStarted(catapult) : null) ?? given;
+  const named = runArguments({ where });
+  const run = named.flatMap((word) => ['--run', word]);
+  if (request.order === 'break') return ok({ command: shellJoin(...breakArgv(request), ...run), faultId });
+  if (request.order === 'heal')
+    return ok({ command: shellJoin('quilt-swarm', 'heal', ...(request.fault === undefined ? [] : [request.fault]), ...run) });
+  if (request.order === 'stop')
+    return ok({ command: shellJoin('quilt-swarm', 'stop', ...named, ...(request.mode === 'now' ? ['--now'] : [])) });
+  return ok({ command: shellJoin('quilt-swarm', 'scale', request.group, String(request.factor), ...named) });
+}
+
+const NOTHING_STARTED: Problem = {
+  code: 'QUILT_NO_RUN',
+  message: 'nothing that this console started is still running',
+  hint: 'use the stop command to end a run',
+};
+
+/** Another run was started after the page was last updated. */
+const anotherRun = (meant: string, watched: string): Problem => ({
+  code: 'QUILT_OTHER_RUN',
+  message: `the command is for run ${meant}, but this console is now watching run ${watched}: nothing was changed`,
+  hint: 'check which run is shown, and send the command again',
+});
+
+/** Interrupts the process that the console started. Returns null if none is running. */
+function interruptStarted(catapult: Catapult | null): Result<{ command: string }> | null {
+  const done = catapult?.interrupt() ?? null;
+  return done === null ? null : ok(done);
+}
+
+/** Returns the watched run as a command argument. A ticket is a secret, so a placeholder replaces it. */
+function runArguments({ where }: Pick<ConsoleOptions, 'where'>): readonly string[] {
+  const location = where();
+  if (location === null) return [];
+  const near = relative(process.cwd(), location);
+  return [location.startsWith('quilt') ? 'TICKET' : near.startsWith('..') || near === '' ? location : near];
+}

@@ -1,0 +1,46 @@
+// The --console flag of commands that run nodes: serves the web console from the node's process for as long as the node
+// runs. It queries the node like any other client, so every node shows the same data and viewers do not affect the run.
+// The listen rules are those of `quilt-swarm console`: a free loopback port by default, and TLS elsewhere.
+
+import { type ConsoleFlags, listenFlags, type NodeConsoleInit } from '../app/options/console-flags.ts';
+import { tlsOf } from '../app/options/console-listen.ts';
+import type { RunningConsole } from './console-server.ts';
+import { localTarget } from '../app/control/control-client.ts';
+
+/** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */
+export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, print }: NodeConsoleInit): Promise<() => Promise<void>> {
+  const wanted = listenFlags(flags);
+  const tls = tlsOf(wanted, '--console-');
+  if (flags.console === undefined || !tls.ok) return async () => {};
+  // Loaded lazily, so that nodes without a console do not pay for it.
+  const { startConsole } = await import('./console-server.ts');
+  const target = localTarget(folder);
+  const opened = await startConsole({
+    ...wanted.listen,
+    tls: tls.value,
+    hosts: flags.consoleHost ?? [],
+    target: () => target,
+    where: () => folder,
+    keyPath: undefined,
+    canSteer,
+    catapult: null,
+    sessionsPath: null,
+  });
+  if (!opened.ok) {
+    for (const { message } of opened.problems) print(`${message}  (the run continues without it; choose another port with --console PORT)`);
+    return async () => {};
+  }
+  printLinks(opened.value, flags, print);
+  return async () => {
+    // Send the final result to the viewers.
+    await opened.value.finish();
+    await opened.value.close();
+  };
+}
+
+function printLinks(page: RunningConsole, flags: ConsoleFlags, print: (text: string) => void): void {
+  print(`console: ${page.link()}`);
+  if (flags.consoleShare === true) print(`console, read-only: ${page.shareLink()}`);
+  if (flags.consoleToken === true) print(`console, read-only token: ${page.token('reader')}`);
+  if (flags.consoleOperatorToken === true) print(`console, operator token: ${page.token('operator')}`);
+}

@@ -1,0 +1,305 @@
+// The Catapult tab: select, create or edit a scenario, preview its plan and start it. The plan is updated half a second
+// after the last edit. Starting saves the text first, because the run reads the file. If the file has changed on disk,
+// the user must choose which version to keep.
+
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { InstancesRequest, PlanView, ProblemView, RerunView, ScenarioRow, StartRequest, TotalLoadRequest } from '../../../protocol.ts';
+import { ApiError, api, type VersionedScenario } from '../state/api.ts';
+import { after } from '../state/browser.ts';
+import { LaunchProblems } from './cost-table.tsx';
+import { type Draft, draftOf, keepDraft } from './drafts.ts';
+import { useFileDrop } from './file-drop.ts';
+import type { Editor } from './editor.ts';
+import { LazyEditor } from './lazy-editor.tsx';
+import { ChooseFile, ImportResults } from './file-import.tsx';
+import { LoadFields } from './load-fields.tsx';
+import { emptyLoadForm, type LoadForm, parseLoadForm, toLoadForm } from './load-form.ts';
+import { InstancesForm } from './instances-form.tsx';
+import { useModel } from '../state/model.ts';
+import { NewScenario } from './new-form.tsx';
+import { Card, Chip, ErrorNotice, Loading } from '../components/components.tsx';
+import { type InstancesFormValues, localOnly, toInstancesForm, toInstancesRequest } from './placements.ts';
+import { PlanCard, ProblemList } from './plan-view.tsx';
+import { goTo } from '../state/route.ts';
+import { ScenarioList } from './scenario-list.tsx';
+import { StartButton } from './start-button.tsx';
+import { type ImportResult, importFiles } from './upload-files.ts';
+import { displayText } from '../state/text.ts';
+import { VariablesForm } from './variables-form.tsx';
+import { WhyNotStarted } from './why-not-started.tsx';
+
+const PLAN_DEBOUNCE_MS = 500;
+/** The URL segment, in place of a scenario path, that opens the form for a new scenario. */
+const NEW = 'new';
+
+export function Catapult({ path }: { path: readonly string[] }) {
+  const { session } = useModel();
+  const canAdd = session?.canStart === true;
+  const [scenarios, setScenarios] = useState<readonly ScenarioRow[] | null>(null);
+  const [error, setError] = useState<unknown>(null);
+  const load = (): void => void api.scenarios().then(setScenarios, setError);
+  useEffect(load, []);
+  /** A scenario that was just created without notes. Its start button gets the focus. */
+  const [made, setMade] = useState<string | null>(null);
+  const { taken, isBusy, take, show, forget } = useImports((all) => {
+    load();
+    const scenario = scenarioOf(all);
+    setMade(hasNoNotes(all) ? scenario : null);
+    if (scenario !== null) goTo('catapult', ...scenario.split('/'));
+  });
+  const isOver = useFileDrop(canAdd && !isBusy ? take : null);
+  const { scenario: wanted, again } = parseRoute(path);
+  const isEmpty = scenarios?.length === 0 && wanted === null;
+  const isNew = canAdd && (path[0] === NEW || isEmpty);
+  const chosen = isNew ? null : (wanted ?? scenarios?.[0]?.path ?? null);
+  // Hide the import results if they concern another scenario or have no notes.
+  const isPast = (scenarioOf(taken) ?? chosen) !== chosen || made !== null;
+  return (
+    <>
+      {error !== null && <ErrorNotice error={error} />}
+      {scenarios === null && error === null && <Loading what="scenarios" />}
+      {isOver && <p class="drop-here">Drop the file to add it to this folder</p>}
+      {taken.length > 0 && !isPast && <ImportResults taken={taken} onClose={forget} />}
+      <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
+        {scenarios !== null && scenarios.length > 0 && <ScenarioList scenarios={scenarios} chosen={chosen} canAdd={canAdd} />}
+        {isEmpty && !canAdd && <p class="empty dim">There is no scenario in this folder yet.</p>}
+        {isNew && (
+          <NewScenario isFirst={isEmpty} onAdded={(added) => show([{ name: 'Your command', added, error: null }])}>
+            <ChooseFile isBusy={isBusy} onFiles={take} />
+          </NewScenario>
+        )}
+        {chosen !== null && <Workbench key={`${chosen} ${again}`} path={chosen} again={again} isMade={chosen === made} onSaved={load} />}
+      </div>
+    </>
+  );
+}
+
+/** Returns the path of the last imported scenario, or null if there is none. */
+const scenarioOf = (taken: readonly ImportResult[]): string | null =>
+  taken.findLast(({ added }) => (added?.path ?? null) !== null)?.added?.path ?? null;
+/** Returns whether all imports succeeded without notes. */
+const hasNoNotes = (taken: readonly ImportResult[]): boolean => taken.every(({ added }) => added?.notes.length === 0);
+
+/** Tracks the results of importing dropped, selected or pasted files. */
+function useImports(onTaken: (taken: readonly ImportResult[]) => void) {
+  const [taken, setTaken] = useState<readonly ImportResult[]>([]);
+  const [isBusy, setBusy] = useState(false);
+  const show = (all: readonly ImportResult[]): void => {
+    setTaken(all);
+    onTaken(all);
+  };
+  const take = (files: readonly File[]): void => {
+    if (files.length === 0) return;
+    setBusy(true);
+    void importFiles(files).then((all) => {
+      setBusy(false);
+      show(all);
+    });
+  };
+  return { taken, isBusy, take, show, forget: () => setTaken([]) };
+}
+
+/** Parses the route: a scenario path, optionally followed by the run whose values fill the form. */
+function parseRoute(path: readonly string[]): { scenario: string | null; again: string | null } {
+  if (path[0] === NEW) return { scenario: null, again: null };
+  const end = path.findIndex((word) => /\.ya?ml$/.test(word)) + 1;
+  if (end === 0) return { scenario: path.length === 0 ? null : path.join('/'), again: null };
+  return { scenario: path.slice(0, end).join('/'), again: path[end] === 'again' ? (path[end + 1] ?? null) : null };
+}
+
+/** Requests the plan of the edited text, debounced. */
+function usePlan(
+  path: string,
+  text: string | null,
+  variables: Readonly<Record<string, string>>,
+  nodes: number,
+  machines: InstancesRequest | undefined,
+  total: TotalLoadRequest | undefined,
+): { plan: PlanView | null; error: unknown } {
+  const [found, setFound] = useState<{ plan: PlanView | null; error: unknown }>({ plan: null, error: null });
+  const given = JSON.stringify({ variables, machines, total });
+  useEffect(() => {
+    if (text === null) return;
+    let isWanted = true;
+    const cancel = after(found.plan === null ? 0 : PLAN_DEBOUNCE_MS, () => {
+      api.plan({ path, text, nodes, ...(JSON.parse(given) as Pick<StartRequest, 'variables' | 'machines' | 'total'>) }).then(
+        (plan) => isWanted && setFound({ plan, error: null }),
+        (error: unknown) => isWanted && setFound((old) => ({ ...old, error })),
+      );
+    });
+    return () => {
+      isWanted = false;
+      cancel();
+    };
+  }, [path, text, given, nodes]);
+  return found;
+}
+
+/** Holds the form values, initialized from a stored run if one is given. */
+function useForm(again: string | null) {
+  const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
+  /** Null until the user chooses a number. */
+  const [nodes, setNodes] = useState<number | null>(null);
+  const [machines, setMachines] = useState<InstancesFormValues>(localOnly);
+  const [load, setLoad] = useState<LoadForm>(emptyLoadForm);
+  const [from, setFrom] = useState<RerunView | null>(null);
+  const [error, setError] = useState<unknown>(null);
+  useEffect(() => {
+    if (again === null) return;
+    api.again(again).then((view) => {
+      setVariables(view.request.variables);
+      setNodes(view.request.nodes);
+      setLoad(toLoadForm(view.request.total));
+      setMachines(toInstancesForm(view.request.machines));
+      setFrom(view);
+    }, setError);
+  }, [again]);
+  return { variables, setVariables, nodes, setNodes, machines, setMachines, load, setLoad, from, error };
+}
+
+interface WorkbenchProps {
+  readonly path: string;
+  /** The ID of the stored run that fills the form. */
+  readonly again: string | null;
+  /** Whether the scenario was just created or imported. */
+  readonly isMade: boolean;
+  readonly onSaved: () => void;
+}
+
+function Workbench({ path, again, isMade, onSaved }: WorkbenchProps) {
+  const { session } = useModel();
+  const [saved, setSaved] = useState<VersionedScenario | null>(null);
+  const [text, setText] = useState<string | null>(null);
+  const form = useForm(again);
+  const { variables } = form;
+  const [nodesDefault, setNodesDefault] = useState(1);
+  const nodes = form.nodes ?? nodesDefault;
+  const machines = toInstancesRequest(form.machines);
+  const { total, wrong } = parseLoadForm(form.load);
+  const [error, setError] = useState<unknown>(null);
+  const [isWritten, setWritten] = useState(false);
+  const [isBusy, setBusy] = useState(false);
+  const editor = useRef<Editor | null>(null);
+  const { plan, error: planError } = usePlan(path, text, variables, nodes, machines, total);
+  const canStart = session?.canStart === true;
+
+  useEffect(() => {
+    const draft = draftOf(path);
+    const show = ({ saved: read, text: shownText }: Draft): void => {
+      setSaved(read);
+      setText(shownText);
+    };
+    if (draft !== null) show(draft);
+    else api.scenario(path).then((read) => show({ saved: read, text: read.text }), setError);
+  }, [path]);
+  useEffect(() => {
+    if (saved !== null && text !== null) keepDraft(path, { saved, text });
+  }, [saved, text]);
+  useEffect(() => {
+    if (plan?.ok === true) setNodesDefault(plan.nodesDefault);
+  }, [plan]);
+  useEffect(() => editor.current?.setProblems(plan?.ok === false ? plan.problems : []), [plan]);
+
+  const act = async (action: () => Promise<unknown>): Promise<void> => {
+    setBusy(true);
+    setError(null);
+    await action().catch(setError);
+    setBusy(false);
+  };
+  /** Saves the text and returns the new version of the file. */
+  const save = async (over: string | null): Promise<string | null> => {
+    if (text === null) return null;
+    const written = await api.save(path, text, over);
+    setSaved(written);
+    setWritten(true);
+    onSaved();
+    return written.version;
+  };
+  const reload = async (): Promise<void> => {
+    const read = await api.scenario(path);
+    setSaved(read);
+    editor.current?.setText(read.text);
+    setText(read.text);
+  };
+  const isChanged = saved !== null && text !== saved.text;
+  const known = saved?.version ?? null;
+  const start = async (agreedUsd: number | null): Promise<void> => {
+    const version = isChanged ? await save(known) : known;
+    await api.start({
+      path,
+      ...(version === null ? {} : { version }),
+      variables,
+      nodes,
+      ...(machines === undefined ? {} : { machines }),
+      ...(total === undefined ? {} : { total }),
+      ...(agreedUsd === null ? {} : { agreedUsd }),
+    });
+    goTo('live');
+  };
+  const onGoTo = ({ line, column }: ProblemView): void => editor.current?.goTo(line ?? 1, column ?? 1);
+  return (
+    <div class="workbench">
+      <Card title={displayText(path)} id="workbench" aside={isChanged ? <Chip tone="warn">changed</Chip> : null}>
+        {again !== null && form.from !== null && <PrefillNotice id={again} view={form.from} />}
+        {saved === null && error === null && <Loading what="the scenario" />}
+        {saved !== null && (
+          <LazyEditor key={path} text={text ?? saved.text} onChange={setText} onReady={(ready) => (editor.current = ready)} />
+        )}
+        {plan?.ok === false && <ProblemList problems={plan.problems} command={plan.command} onGoTo={onGoTo} />}
+        <LoadFields plan={plan} load={form.load} onLoad={form.setLoad} />
+        <VariablesForm plan={plan} variables={variables} onVariables={form.setVariables} />
+        <InstancesForm machines={form.machines} nodes={nodes} onMachines={form.setMachines} onNodes={form.setNodes} />
+        {plan?.ok === true && plan.machines !== null && <LaunchProblems problems={plan.machines.problems} />}
+        <div class="buttons">
+          <button type="button" disabled={!canStart || isBusy || !isChanged} onClick={() => void act(() => save(known))}>
+            Save
+          </button>
+          <StartButton
+            plan={plan}
+            isPossible={canStart && !isBusy && wrong.length === 0}
+            isNext={isMade}
+            onStart={(agreedUsd) => void act(() => start(agreedUsd))}
+          />
+          {!canStart && <span class="dim">This session is read-only.</span>}
+          {canStart && <WhyNotStarted plan={plan} isLoadWrong={wrong.length > 0} />}
+        </div>
+        <p class="dim" aria-live="polite">
+          {isWritten && !isChanged && (
+            <>
+              Saved to <code>{displayText(path)}</code>
+            </>
+          )}
+        </p>
+        {[error, planError, form.error].map((problem, index) => problem !== null && <ErrorNotice key={index} error={problem} />)}
+        {error instanceof ApiError && error.code === 'QUILT_CONSOLE_CHANGED' && (
+          <div class="buttons">
+            <button type="button" disabled={isBusy} onClick={() => void act(reload)}>
+              Reload
+            </button>
+            <button type="button" class="danger" disabled={isBusy} onClick={() => void act(() => save(null))}>
+              Overwrite
+            </button>
+            <span class="dim">Reloading discards your edits.</span>
+          </div>
+        )}
+      </Card>
+      {plan?.ok === true && <PlanCard plan={plan} />}
+    </div>
+  );
+}
+
+/** Names the run that the form values come from, and lists the arguments that the form cannot show. */
+function PrefillNotice({ id, view: { isChanged, more } }: { id: string; view: RerunView }) {
+  return (
+    <p class={`notice ${isChanged ? 'warn' : 'calm'}`}>
+      Filled in from the run <a href={`#/runs/${encodeURIComponent(id)}`}>{displayText(id)}</a>.
+      {isChanged && ' The scenario has changed since that run.'}
+      {more.length > 0 && (
+        <>
+          {' '}
+          Not shown here, but kept by “Again” in the list of runs: <code>{displayText(more.join(' '))}</code>
+        </>
+      )}
+    </p>
+  );
+}

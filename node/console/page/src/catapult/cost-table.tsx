@@ -1,0 +1,66 @@
+// The estimated cost of a launch by provider, as `plan --on` computes it: instances, addresses and traffic, plus the
+// items without a known price.
+
+import type { CostView, ProblemView } from '../../../protocol.ts';
+import { Grid } from '../components/grid.tsx';
+import { UntrustedText } from '../components/components.tsx';
+import { formatClock, formatCount, formatUsd } from '../state/text.ts';
+
+export function CostTable({ cost }: { cost: CostView }) {
+  const { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes } = cost;
+  const rows = vendors.map(({ cloud, machines, machinesUsd, addressesUsd, trafficUsd, totalUsd: sum }) => [
+    ...[cloud, formatCount(machines)],
+    ...[sum, machinesUsd, addressesUsd, trafficUsd].map(formatUsd),
+  ]);
+  const isFree = totalUsd === 0 && missing.length === 0;
+  return (
+    <div class="cost">
+      <p>
+        {isFree ? (
+          'These machines cost nothing.'
+        ) : worstUsd === null ? (
+          <>
+            <strong>Cost unknown</strong>
+            {totalUsd > 0 && `: ${formatUsd(totalUsd)} plus the items without a price`}.
+          </>
+        ) : (
+          <>
+            About <strong>{formatUsd(totalUsd)}</strong> for {formatClock(runMs)} per machine, {formatUsd(usdPerHour)} per hour; at most{' '}
+            <strong>{formatUsd(worstUsd)}</strong>.
+          </>
+        )}
+      </p>
+      {missing.map((what) => (
+        <p key={what} class="warn">
+          Unknown: <UntrustedText text={what} max={200} />
+        </p>
+      ))}
+      <Grid caption="Cost by provider" head={['Provider', 'Count', 'Total', 'Machines', 'Addresses', 'Traffic']} rows={rows} />
+      {!isFree &&
+        notes.map((note) => (
+          <p key={note} class="dim note">
+            <UntrustedText text={note} max={60} />
+          </p>
+        ))}
+    </div>
+  );
+}
+
+/** Lists the reasons why `launch` would reject the request. */
+export function LaunchProblems({ problems }: { problems: readonly ProblemView[] }) {
+  if (problems.length === 0) return null;
+  return (
+    <ul class="troubles" aria-label="Why the launch would be rejected">
+      {problems.map(({ code, message, hint }) => (
+        <li key={`${code} ${message}`} class="bad">
+          <UntrustedText text={message} max={300} />
+          {hint !== null && (
+            <p class="dim">
+              <UntrustedText text={hint} max={300} />
+            </p>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
+}

@@ -1,0 +1,46 @@
+// Form fields that override the total load of any scenario without editing its text. Groups keep their proportions and
+// load shapes. An empty field keeps the scenario's value.
+
+import { useRef } from 'preact/hooks';
+import type { PlanView } from '../../../protocol.ts';
+import { emptyLoadForm, type LoadForm, parseLoadForm, plannedTexts } from './load-form.ts';
+
+const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
+  ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
+  ['rate', 'Arrivals per second', 'Enter a number above 0'],
+  ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h'],
+];
+
+interface LoadFieldsProps {
+  readonly plan: PlanView | null;
+  readonly load: LoadForm;
+  readonly onLoad: (load: LoadForm) => void;
+}
+
+export function LoadFields({ plan, load, onLoad }: LoadFieldsProps) {
+  const known = useRef<LoadForm>(emptyLoadForm);
+  if (plan?.ok === true) known.current = plannedTexts(plan.total);
+  const { wrong } = parseLoadForm(load);
+  const rows = fields.filter(([name]) => known.current[name] !== null || load[name] !== null);
+  if (rows.length === 0) return null;
+  return (
+    <form class="values-form load-form" aria-label="Total load" onSubmit={(event) => event.preventDefault()}>
+      {rows.map(([name, title, hint]) => (
+        <label key={name}>
+          <span>{title}</span>
+          <input
+            type="text"
+            inputMode={name === 'length' ? 'text' : 'decimal'}
+            value={load[name] ?? known.current[name] ?? ''}
+            autocomplete="off"
+            spellcheck={false}
+            aria-invalid={wrong.includes(name)}
+            onInput={({ currentTarget: { value } }) => onLoad({ ...load, [name]: value })}
+            onBlur={({ currentTarget: { value } }) => value.trim() === '' && onLoad({ ...load, [name]: null })}
+          />
+          {wrong.includes(name) && <span class="bad">{hint}</span>}
+        </label>
+      ))}
+    </form>
+  );
+}

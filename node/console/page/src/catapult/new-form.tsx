@@ -1,0 +1,152 @@
+// The form that creates a scenario from a URL, a number of virtual users and a duration. A curl command can replace the
+// URL. Errors appear at their field, which receives the focus.
+
+import type { ComponentChildren } from 'preact';
+import { useEffect, useId, useRef, useState } from 'preact/hooks';
+import type { AddedFilesView } from '../../../protocol.ts';
+import { ApiError, api } from '../state/api.ts';
+import {
+  emptyForm,
+  type FieldErrors,
+  fieldForKey,
+  fileNameForUrl,
+  formTotalLoad,
+  isCurlCommand,
+  type NewScenarioField,
+  type NewScenarioForm,
+  scenarioFileName,
+  toNewScenarioRequest,
+  validateNewScenario,
+} from './new-scenario.ts';
+import { Card, ErrorNotice } from '../components/components.tsx';
+import { importFile } from './upload-files.ts';
+import { displayText } from '../state/text.ts';
+
+interface LabeledFieldProps {
+  readonly title: string;
+  readonly wrong: string | undefined;
+  /** Receives the ID for the field. The error message has the ID `${id}-wrong`. */
+  readonly children: (id: string) => ComponentChildren;
+}
+
+function LabeledField({ title, wrong, children }: LabeledFieldProps) {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{title}</label>
+      {children(id)}
+      <span id={`${id}-wrong`} class="bad">
+        {wrong}
+      </span>
+    </div>
+  );
+}
+
+const sentence = ({ message, hint }: ApiError): string =>
+  `${message.charAt(0).toUpperCase()}${message.slice(1)}${hint === '' ? '' : ` – ${hint}`}`;
+
+const createScenario = (form: NewScenarioForm): Promise<AddedFilesView> =>
+  isCurlCommand(form.address)
+    ? importFile(new Blob([form.address]), { path: scenarioFileName(form), total: formTotalLoad(form) })
+    : api.make(toNewScenarioRequest(form));
+
+interface NewScenarioProps {
+  /** Whether the folder has no scenario yet. */
+  readonly isFirst: boolean;
+  readonly onAdded: (added: AddedFilesView) => void;
+  /** Other ways to create a scenario. */
+  readonly children: ComponentChildren;
+}
+
+export function NewScenario({ isFirst, onAdded, children }: NewScenarioProps) {
+  const [form, setForm] = useState<NewScenarioForm>(emptyForm);
+  const [wrong, setWrong] = useState<FieldErrors>({});
+  const [error, setError] = useState<unknown>(null);
+  const [isBusy, setBusy] = useState(false);
+  const formElement = useRef<HTMLFormElement>(null);
+
+  // Focus the first field.
+  useEffect(() => formElement.current?.querySelector('textarea')?.focus(), []);
+
+  const showErrors = (found: FieldErrors): void => {
+    setWrong(found);
+    const [first] = (['address', 'people', 'minutes', 'file'] as const).filter((name) => found[name] !== undefined);
+    formElement.current?.querySelector<HTMLElement>(`[name=${first}]`)?.focus();
+  };
+  const submit = async (): Promise<void> => {
+    const found = validateNewScenario(form);
+    setError(null);
+    if (Object.keys(found).length > 0) return showErrors(found);
+    setWrong({});
+    setBusy(true);
+    await createScenario(form).then(onAdded, (problem: unknown) => {
+      const field = problem instanceof ApiError ? fieldForKey(problem.key) : null;
+      if (!(problem instanceof ApiError) || field === null) return setError(problem);
+      showErrors({ [field]: sentence(problem) });
+    });
+    setBusy(false);
+  };
+  const field = (name: NewScenarioField, id: string) => ({
+    id,
+    name,
+    autocomplete: 'off',
+    spellcheck: false,
+    'aria-invalid': wrong[name] !== undefined,
+    'aria-describedby': `${id}-wrong`,
+    onInput: ({ currentTarget: { value } }: { currentTarget: { value: string } }) => setForm((now) => ({ ...now, [name]: value })),
+  });
+  const errorOf = (name: NewScenarioField): string | undefined => (wrong[name] === undefined ? undefined : displayText(wrong[name]));
+  return (
+    <Card title={isFirst ? 'Your first scenario' : 'New scenario'} id="new" class="new-scenario">
+      <form
+        ref={formElement}
+        noValidate
+        class="values-form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          void submit();
+        }}
+      >
+        <div class="wide-field">
+          <LabeledField title="Address of your service" wrong={errorOf('address')}>
+            {(id) => (
+              // A textarea preserves the line breaks of a pasted command. Enter submits the form.
+              <textarea
+                {...field('address', id)}
+                rows={1}
+                inputMode="url"
+                placeholder="https://my-service.example/"
+                value={form.address}
+                onKeyDown={(event) => {
+                  if (event.key !== 'Enter' || event.shiftKey || event.isComposing) return;
+                  event.preventDefault();
+                  formElement.current?.requestSubmit();
+                }}
+              />
+            )}
+          </LabeledField>
+          <p class="dim">http, https, ws, wss, sip or h323. A copied curl command works too.</p>
+        </div>
+        <LabeledField title="Virtual users" wrong={errorOf('people')}>
+          {(id) => <input {...field('people', id)} type="text" inputMode="numeric" value={form.people} />}
+        </LabeledField>
+        <LabeledField title="Minutes" wrong={errorOf('minutes')}>
+          {(id) => <input {...field('minutes', id)} type="text" inputMode="decimal" value={form.minutes} />}
+        </LabeledField>
+        <LabeledField title="File" wrong={errorOf('file')}>
+          {(id) => (
+            <input {...field('file', id)} type="text" placeholder="scenario.yaml" value={form.file ?? fileNameForUrl(form.address)} />
+          )}
+        </LabeledField>
+        <div class="buttons wide-field">
+          <button type="submit" class="primary" disabled={isBusy}>
+            Create
+          </button>
+          <span class="dim">This does not start a run.</span>
+        </div>
+      </form>
+      {error !== null && <ErrorNotice error={error} />}
+      {children}
+    </Card>
+  );
+}

@@ -1,0 +1,199 @@
+// The plan preview: load curve, groups, nodes with shards and capacity, thresholds, targets and unplaceable load. For
+// an invalid scenario, it lists the problems by line.
+
+import { useState } from 'preact/hooks';
+import type { InstancesPlan, PlanView, ProblemView } from '../../../protocol.ts';
+import { CostTable } from './cost-table.tsx';
+import { Grid } from '../components/grid.tsx';
+import { Bar, Card, CommandLine, UntrustedText } from '../components/components.tsx';
+import { SmallCurve } from '../components/small-curve.tsx';
+import { displayText, formatClock, formatCount, formatShare } from '../state/text.ts';
+
+interface ProblemsProps {
+  readonly problems: readonly ProblemView[];
+  /** The equivalent command line. */
+  readonly command: string;
+  readonly onGoTo: (problem: ProblemView) => void;
+}
+
+export function ProblemList({ problems, command, onGoTo }: ProblemsProps) {
+  return (
+    <>
+      <ul class="problems" aria-label="Scenario problems">
+        {problems.map((problem) => {
+          const { code, message, hint, line, column, key } = problem;
+          return (
+            <li key={`${code} ${line}:${column} ${key} ${message}`}>
+              <button type="button" class="link" disabled={line === null} onClick={() => onGoTo(problem)}>
+                {line === null ? 'file' : `line ${line}`}
+              </button>{' '}
+              <UntrustedText text={message} max={300} />
+              {key !== null && (
+                <>
+                  {' '}
+                  <code>{displayText(key)}</code>
+                </>
+              )}
+              {hint !== null && (
+                <p class="dim">
+                  <UntrustedText text={hint} max={300} />
+                </p>
+              )}
+            </li>
+          );
+        })}
+      </ul>
+      <CommandLine command={command} />
+    </>
+  );
+}
+
+type ValidPlan = Extract<PlanView, { ok: true }>;
+
+export function PlanCard({ plan }: { plan: ValidPlan }) {
+  const { durationMs, endpointCount, activeMax, meetingCount, shardCount, groups, curve, nodes, unplaceable, machines } = plan;
+  const figures: ReadonlyArray<readonly [string, string]> = [
+    ['Duration', formatClock(durationMs)],
+    ['Endpoints', formatCount(endpointCount)],
+    ['Peak concurrent', formatCount(activeMax)],
+    ['Meetings', formatCount(meetingCount)],
+    ['Shards', formatCount(shardCount)],
+  ];
+  return (
+    <Card title="Plan">
+      {unplaceable.length > 0 && (
+        <ul class="troubles" aria-label="Load that cannot be placed">
+          {unplaceable.map((reason) => (
+            <li key={reason} class="bad">
+              <UntrustedText text={reason} max={300} />
+            </li>
+          ))}
+        </ul>
+      )}
+      <dl class="figures small">
+        {figures.map(([name, value]) => (
+          <div class="figure" key={name}>
+            <dt>{name}</dt>
+            <dd>{value}</dd>
+          </div>
+        ))}
+      </dl>
+      <SmallCurve label="Planned endpoints" stepMs={curve.stepMs} main={curve.total} mainName="planned" />
+      <h3>Groups</h3>
+      <Grid
+        caption="Groups"
+        head={['Group', 'Type', 'Peak', 'Cores']}
+        texts={2}
+        rows={groups.map(({ name, type, peak, cores }) => [name, type, formatCount(peak), cores.toFixed(2)])}
+      />
+      {plan.faults !== undefined && <CodeList title="Faults" texts={plan.faults} max={300} />}
+      {machines !== null && <LaunchCost machines={machines} />}
+      {nodes.length > 0 && <Nodes nodes={nodes} />}
+      <div class="columns plain">
+        <CodeList title="Targets" texts={plan.targets} />
+        <CodeList title="Thresholds" texts={plan.thresholds} />
+      </div>
+      <CommandLine command={plan.command} />
+    </Card>
+  );
+}
+
+/** The instances of a launch and their cost. Problems with them are shown next to the start button. */
+function LaunchCost({ machines: { on, cost } }: { machines: InstancesPlan }) {
+  return (
+    <>
+      <h3>Cost</h3>
+      {cost === null ? <p class="dim">Select instances to see the cost.</p> : <CostTable cost={cost} />}
+      {on.length > 0 && (
+        <ul class="codes" aria-label="Instances">
+          {on.map((word) => (
+            <li key={word}>
+              <code>--on {displayText(word)}</code>
+            </li>
+          ))}
+        </ul>
+      )}
+    </>
+  );
+}
+
+const INITIAL_ROWS = 24;
+
+function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
+  const [isAll, setAll] = useState(false);
+  return (
+    <>
+      <h3>Nodes</h3>
+      <div class="scroll">
+        <table>
+          <caption class="hidden">Nodes</caption>
+          <thead>
+            <tr>
+              <th scope="col">Node</th>
+              <th scope="col" class="number">
+                Shards
+              </th>
+              <th scope="col" class="number">
+                Peak
+              </th>
+              <th scope="col" class="wide">
+                Capacity
+              </th>
+              <th scope="col" class="number">
+                Used
+              </th>
+            </tr>
+          </thead>
+          <tbody>
+            {(isAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
+              const share = cores / Math.max(1e-9, capacityCores);
+              return (
+                <tr key={name}>
+                  <th scope="row">
+                    <UntrustedText text={name} max={32} />
+                  </th>
+                  <td class="number">{shards}</td>
+                  <td class="number">{formatCount(peak)}</td>
+                  <td class="wide">
+                    <Bar
+                      share={share}
+                      tone={share > 1 ? 'bad' : share > 0.8 ? 'warn' : 'accent'}
+                      label={`${cores.toFixed(2)} of ${capacityCores.toFixed(2)} cores`}
+                    />
+                  </td>
+                  <td class="number">{formatShare(share)}</td>
+                </tr>
+              );
+            })}
+          </tbody>
+        </table>
+      </div>
+      {!isAll && nodes.length > INITIAL_ROWS && (
+        <button type="button" class="link" onClick={() => setAll(true)}>
+          Show all {nodes.length}
+        </button>
+      )}
+    </>
+  );
+}
+
+function CodeList({ title, texts, max = 90 }: { title: string; texts: readonly string[]; max?: number }) {
+  return (
+    <div>
+      <h3>{title}</h3>
+      {texts.length === 0 ? (
+        <p class="dim">none</p>
+      ) : (
+        <ul class="codes">
+          {texts.map((text) => (
+            <li key={text}>
+              <code>
+                <UntrustedText text={text} max={max} />
+              </code>
+            </li>
+          ))}
+        </ul>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,56 @@
+// The start button and its equivalent command. A local run starts immediately; a cloud launch needs a confirmation.
+
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { PlanView } from '../../../protocol.ts';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { CostTable } from './cost-table.tsx';
+import { CommandLine } from '../components/components.tsx';
+
+interface StartButtonProps {
+  readonly plan: PlanView | null;
+  readonly isPossible: boolean;
+  /** Whether to focus the button once it is enabled, unless another element has the focus. */
+  readonly isNext: boolean;
+  /** Receives the cost that the user accepted, or null for a local run. */
+  readonly onStart: (agreedUsd: number | null) => void;
+}
+
+export function StartButton({ plan, isPossible, isNext, onStart }: StartButtonProps) {
+  const [isConfirming, setConfirming] = useState(false);
+  const button = useRef<HTMLButtonElement>(null);
+  const good = plan?.ok === true && plan.unplaceable.length === 0 ? plan : null;
+  const cost = good?.machines?.cost ?? null;
+  const isCloudLaunch = plan?.ok === true && plan.machines !== null;
+  const isGood = good !== null && (good.machines === null || (cost !== null && good.machines.problems.length === 0));
+  const canStart = isPossible && isGood;
+  useEffect(() => {
+    if (isNext && canStart && document.activeElement === document.body) button.current?.focus();
+  }, [isNext, canStart]);
+  return (
+    <>
+      <button
+        ref={button}
+        type="button"
+        class="primary"
+        disabled={!canStart}
+        onClick={() => (isCloudLaunch ? setConfirming(true) : onStart(null))}
+      >
+        {isCloudLaunch ? 'Launch…' : 'Start the run'}
+      </button>
+      {plan?.ok === true && <CommandLine command={plan.start} />}
+      {isConfirming && cost !== null && plan?.ok === true && (
+        <ConfirmDialog
+          title="Launch these instances?"
+          yes="Launch"
+          no="Cancel"
+          tone="primary"
+          command={`${plan.start} --yes`}
+          onYes={() => onStart(cost.totalUsd)}
+          onClose={() => setConfirming(false)}
+        >
+          <CostTable cost={cost} />
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}

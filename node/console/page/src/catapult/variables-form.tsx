@@ -1,0 +1,50 @@
+// The form for the variables of a scenario, with their descriptions.
+
+import { useRef } from 'preact/hooks';
+import type { PlanView } from '../../../protocol.ts';
+import { UntrustedText } from '../components/components.tsx';
+
+type ValidPlan = Extract<PlanView, { ok: true }>;
+
+interface VariablesFormProps {
+  readonly plan: PlanView | null;
+  readonly variables: Readonly<Record<string, string>>;
+  readonly onVariables: (variables: Readonly<Record<string, string>>) => void;
+}
+
+/** Values that equal the scenario's defaults are not sent. */
+export function VariablesForm({ plan, variables, onVariables }: VariablesFormProps) {
+  const known = useRef<Pick<ValidPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
+  if (plan?.ok === true) known.current = plan;
+  const set = (name: string, value: string, defaultValue: string): void => {
+    const { [name]: _, ...rest } = variables;
+    onVariables(value === defaultValue ? rest : { ...rest, [name]: value });
+  };
+  const { descriptions } = known.current;
+  const rows = Object.entries(known.current.variables);
+  if (rows.length === 0) return null;
+  return (
+    <form class="values-form" onSubmit={(event) => event.preventDefault()}>
+      {rows.map(([name, defaultValue]) => (
+        <label key={name}>
+          <span>
+            <UntrustedText text={name} max={32} />
+            {descriptions[name] !== undefined && (
+              <span class="described">
+                {' '}
+                <UntrustedText text={descriptions[name]} max={60} />
+              </span>
+            )}
+          </span>
+          <input
+            type="text"
+            value={variables[name] ?? defaultValue}
+            autocomplete="off"
+            spellcheck={false}
+            onInput={(event) => set(name, event.currentTarget.value, defaultValue)}
+          />
+        </label>
+      ))}
+    </form>
+  );
+}

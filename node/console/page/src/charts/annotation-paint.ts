@@ -1,0 +1,59 @@
+// Draws annotations on charts and heat maps: a line for an instantaneous event and a band for a time span. Each kind
+// has its own lane at the top, so that overlapping bands can be distinguished.
+
+import { type AnnotationKind, annotationKinds, isInstant } from '../state/annotations.ts';
+import { chartWindow, currentMarks } from '../state/model.ts';
+import { themeColor } from '../state/theme.ts';
+
+const toneOf: Readonly<Record<AnnotationKind, string>> = {
+  election: 'mark-election',
+  loss: 'bad',
+  move: 'mark-move',
+  fault: 'mark-fault',
+  threshold: 'warn',
+  scale: 'mark-order',
+  leave: 'mark-leave',
+};
+
+/** Lines closer than this are merged, so that a burst of events does not cover the chart. */
+const MIN_GAP_PX = 3;
+const LANE_PX = 4;
+
+export interface PlotBox {
+  readonly left: number;
+  readonly top: number;
+  readonly width: number;
+  readonly height: number;
+}
+
+/** All coordinates are in device pixels. */
+export function paintAnnotations(canvas: CanvasRenderingContext2D, box: PlotBox, fromMs: number, toMs: number, ratio: number): void {
+  const xOf = (ms: number): number => box.left + ((ms - fromMs) / (toMs - fromMs)) * box.width;
+  const lastOf = new Map<AnnotationKind, number>();
+  const annotations = currentMarks().filter((annotation) => annotation.fromMs <= toMs && (annotation.toMs ?? chartWindow.lastMs) >= fromMs);
+  const lanes = annotationKinds.filter((kind) => annotations.some((annotation) => annotation.kind === kind));
+  canvas.save();
+  canvas.beginPath();
+  canvas.rect(box.left, box.top, box.width, box.height);
+  canvas.clip();
+  for (const annotation of annotations) {
+    const { kind } = annotation;
+    const x = Math.round(xOf(annotation.fromMs));
+    const width = isInstant(annotation) ? 0 : xOf(annotation.toMs ?? chartWindow.lastMs) - x;
+    const isThin = width < MIN_GAP_PX * ratio;
+    if (isThin && x - (lastOf.get(kind) ?? Number.NEGATIVE_INFINITY) < MIN_GAP_PX * ratio) continue;
+    lastOf.set(kind, x);
+    canvas.fillStyle = themeColor(toneOf[kind]);
+    if (!isThin) {
+      canvas.globalAlpha = 0.1;
+      canvas.fillRect(x, box.top, width, box.height);
+    }
+    canvas.globalAlpha = 0.6;
+    canvas.fillRect(x, box.top, ratio, box.height);
+    canvas.globalAlpha = 1;
+    const laneTop = box.top + lanes.indexOf(kind) * LANE_PX * ratio;
+    if (isThin) canvas.fillRect(x - 2 * ratio, laneTop, 5 * ratio, (LANE_PX - 1) * ratio);
+    else canvas.fillRect(x, laneTop, width, (LANE_PX - 1) * ratio);
+  }
+  canvas.restore();
+}

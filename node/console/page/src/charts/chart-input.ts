@@ -1,0 +1,59 @@
+// Pan and zoom input for charts. Dragging and horizontal scrolling pan, and Ctrl with the wheel zooms. A focused chart
+// also accepts the arrow keys, plus, minus, Home and End.
+
+import { chartWindow } from '../state/model.ts';
+
+const PAN_FRACTION = 0.1;
+const ZOOM = 0.7;
+
+const spanMs = (): number => chartWindow.range.toMs - chartWindow.range.fromMs;
+
+/** Handles a key, and returns false if it is not a chart key. */
+export function handleChartKey(key: string): boolean {
+  if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_FRACTION);
+  else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_FRACTION);
+  else if (key === '+' || key === '=') chartWindow.zoom(ZOOM, 0.5);
+  else if (key === '-') chartWindow.zoom(1 / ZOOM, 0.5);
+  else if (key === 'Home') chartWindow.show(null);
+  else if (key === 'End') chartWindow.follow();
+  else return false;
+  return true;
+}
+
+/** Adds pointer and wheel listeners to the plot area, and returns a function that removes them. */
+export function listenToPointer(area: HTMLElement): () => void {
+  let lastX: number | null = null;
+  const down = (event: PointerEvent): void => {
+    if (event.button !== 0) return;
+    lastX = event.clientX;
+    chartWindow.isMoving = true;
+    area.setPointerCapture(event.pointerId);
+  };
+  const move = (event: PointerEvent): void => {
+    if (lastX === null) return;
+    chartWindow.pan(((lastX - event.clientX) / Math.max(1, area.clientWidth)) * spanMs());
+    lastX = event.clientX;
+  };
+  const up = (): void => {
+    lastX = null;
+    chartWindow.rest();
+  };
+  const wheel = (event: WheelEvent): void => {
+    if (!event.ctrlKey && Math.abs(event.deltaX) <= Math.abs(event.deltaY)) return;
+    event.preventDefault();
+    if (event.ctrlKey) chartWindow.zoom(event.deltaY > 0 ? 1 / ZOOM : ZOOM, event.offsetX / Math.max(1, area.clientWidth));
+    else chartWindow.pan((event.deltaX / Math.max(1, area.clientWidth)) * spanMs());
+  };
+  area.addEventListener('pointerdown', down);
+  area.addEventListener('pointermove', move);
+  area.addEventListener('pointerup', up);
+  area.addEventListener('pointercancel', up);
+  area.addEventListener('wheel', wheel, { passive: false });
+  return () => {
+    area.removeEventListener('pointerdown', down);
+    area.removeEventListener('pointermove', move);
+    area.removeEventListener('pointerup', up);
+    area.removeEventListener('pointercancel', up);
+    area.removeEventListener('wheel', wheel);
+  };
+}

@@ -1,0 +1,253 @@
+// A time series chart, drawn with uPlot. It has downsampled lines, a crosshair shared with the other charts, current
+// values in the legend, event annotations, and a data table for accessibility. The data is read from the history at
+// draw time.
+
+import { useEffect, useRef, useState } from 'preact/hooks';
+import uPlot from 'uplot';
+import { type ChartSeries, type ChartSpec, valueScale } from './chart-spec.ts';
+import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
+import { annotationsAt, kindNames } from '../state/annotations.ts';
+import { chartWindow, currentMarks, history } from '../state/model.ts';
+import { observeAndRedraw } from '../components/redraw.ts';
+import { displayText, formatClock, truncateText } from '../state/text.ts';
+import { themeColor } from '../state/theme.ts';
+import { downsampleColumns } from './downsample-columns.ts';
+
+const HEIGHT = 168;
+/** The pointer selects annotations within this distance. */
+const NEAR_PX = 4;
+const ANNOTATIONS_SHOWN = 3;
+export const GUTTER = 58;
+export const PADDING_RIGHT = 24;
+const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10_800].map((seconds) => seconds * 1000);
+
+function axes(format: ChartSpec['format']): uPlot.Axis[] {
+  const common: uPlot.Axis = {
+    stroke: () => themeColor('dim'),
+    grid: { stroke: () => themeColor('grid'), width: 1 },
+    ticks: { show: false },
+    font: '11px system-ui, sans-serif',
+  };
+  return [
+    { ...common, incrs: TIME_STEPS_MS, size: 26, space: 64, values: (_plot, splits) => splits.map((ms) => formatClock(ms)) },
+    { ...common, size: GUTTER, space: 32, gap: 6, values: (_plot, splits) => splits.map((value) => (value === null ? '' : format(value))) },
+  ];
+}
+
+function optionsOf(
+  { lines, format, range, limit }: ChartSpec,
+  width: number,
+  onCursor: (plot: uPlot) => void,
+  onScale: (isLimitOffScale: boolean) => void,
+): uPlot.Options {
+  const box = ({ bbox }: uPlot): PlotBox => bbox;
+  return {
+    width,
+    height: HEIGHT,
+    padding: [10, PADDING_RIGHT, 0, 0],
+    legend: { show: false },
+    cursor: { sync: { key: 'run', setSeries: false, scales: ['x', null] }, drag: { x: false, y: false }, y: false, points: { size: 6 } },
+    scales: {
+      x: { time: false, range: () => [chartWindow.range.fromMs, chartWindow.range.toMs] },
+      y: {
+        range: (_plot, _low, high) => {
+          if (range !== undefined) return [range[0], range[1]];
+          const { top, isLimitOffScale } = valueScale(high, limit);
+          onScale(isLimitOffScale);
+          return [0, top];
+        },
+      },
+    },
+    axes: axes(format),
+    series: [
+      {},
+      ...lines.map(
+        ({ label, tone: name, isDashed, isFilled }): uPlot.Series => ({
+          label,
+          stroke: () => themeColor(name),
+          // Wider lines take three times as long to draw without a GPU.
+          width: 1,
+          ...(isDashed ? { dash: [5, 4] } : {}),
+          ...(isFilled ? { fill: () => `${themeColor(name)}1f` } : {}),
+          points: { show: false },
+        }),
+      ),
+    ],
+    hooks: {
+      draw: [
+        (plot) => {
+          const { fromMs, toMs } = chartWindow.range;
+          paintAnnotations(plot.ctx, box(plot), fromMs, toMs, uPlot.pxRatio);
+          if (limit === undefined || limit > (plot.scales.y?.max ?? 0)) return;
+          plot.ctx.fillStyle = themeColor('bad');
+          plot.ctx.fillRect(plot.bbox.left, plot.valToPos(limit, 'y', true), plot.bbox.width, uPlot.pxRatio);
+        },
+      ],
+      setCursor: [onCursor],
+    },
+  };
+}
+
+/** Returns the points of the visible range in uPlot's format. */
+function dataOf(lines: readonly ChartSeries[], points: number): uPlot.AlignedData {
+  const { fromMs, toMs } = chartWindow.range;
+  const from = Math.max(0, history.indexAt(fromMs));
+  const { x, columns } = downsampleColumns(
+    history.times,
+    lines.map(({ read }) => read()),
+    from,
+    history.indexAt(toMs) + 1,
+    points,
+  );
+  return [x, ...columns];
+}
+
+/** Returns the time and, for the chart under the pointer, the annotations at that time. */
+function momentText(plot: uPlot, atMs: number): string {
+  if (!plot.over.matches(':hover')) return formatClock(atMs);
+  const { fromMs, toMs } = chartWindow.range;
+  const nearMs = ((toMs - fromMs) / Math.max(1, plot.over.clientWidth)) * NEAR_PX;
+  const marks = annotationsAt(currentMarks(), atMs, nearMs);
+  const labels = marks
+    .slice(0, ANNOTATIONS_SHOWN)
+    .map(({ kind, text }) => `${kindNames[kind]}: ${displayText(truncateText(text, 80) ?? text)}`);
+  if (marks.length > ANNOTATIONS_SHOWN) labels.push(`${marks.length - ANNOTATIONS_SHOWN} more`);
+  return [formatClock(atMs), ...labels].join(' · ');
+}
+
+export function Chart(init: ChartSpec) {
+  const container = useRef<HTMLDivElement>(null);
+  const values = useRef<HTMLDListElement>(null);
+  const moment = useRef<HTMLElement>(null);
+  const [isLimitOffScale, setLimitOffScale] = useState(false);
+  const current = useRef(init);
+  current.current = init;
+  const shape = `${init.lines.map(({ label, tone: name }) => label + name).join('|')}|${init.limit}`;
+
+  // Recreate the plot only when its set of lines changes. The data is read through `current`.
+  useEffect(() => {
+    const at = container.current;
+    if (at === null) return;
+    const showValues = (plot: uPlot): void => {
+      if (chartWindow.isMoving) return;
+      const index = plot.cursor.idx ?? plot.data[0].length - 1;
+      if (moment.current !== null) moment.current.textContent = plot.cursor.idx == null ? '' : momentText(plot, plot.data[0][index] ?? 0);
+      values.current?.querySelectorAll('dd').forEach((cell, line) => {
+        let value: number | null | undefined = null;
+        // The latest points of a line may still be empty, so fall back to its newest value.
+        for (let back = index; back >= Math.max(0, index - 6) && value == null; back--) value = plot.data[line + 1]?.[back];
+        cell.textContent = value == null ? '–' : current.current.format(value);
+      });
+    };
+    const plot = new uPlot(
+      optionsOf(current.current, Math.max(200, at.clientWidth), showValues, setLimitOffScale),
+      [[], ...init.lines.map(() => [])],
+      at,
+    );
+    const stopPointer = listenToPointer(plot.over);
+    let drawnWidth = at.clientWidth;
+    const kept = observeAndRedraw(at, {
+      draw(width) {
+        if (width !== drawnWidth) plot.setSize({ width, height: HEIGHT });
+        drawnWidth = width;
+        plot.setData(dataOf(current.current.lines, chartWindow.isMoving ? width / 2 : width * 2));
+        showValues(plot);
+      },
+      onThemeChange: () => plot.redraw(false, true),
+    });
+    return () => {
+      stopPointer();
+      kept.stop();
+      plot.destroy();
+    };
+  }, [shape]);
+
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
+  };
+  return (
+    <figure class="chart card">
+      <figcaption>
+        <h3>
+          {displayText(init.title)} <small ref={moment} />
+        </h3>
+        <dl class="values" ref={values}>
+          {init.lines.map(({ label, tone: name }) => (
+            <div key={label}>
+              <dt class={`key tone-${name}`}>{displayText(label)}</dt>
+              <dd>–</dd>
+            </div>
+          ))}
+        </dl>
+      </figcaption>
+      <div
+        class="plot"
+        ref={container}
+        tabIndex={0}
+        role="group"
+        aria-roledescription="chart"
+        aria-label={`${displayText(init.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
+        onKeyDown={onKeyDown}
+      />
+      {init.limit !== undefined && (
+        <p class="limit key tone-bad">
+          threshold {init.format(init.limit)}
+          {isLimitOffScale && ' (above the chart)'}
+        </p>
+      )}
+      <ChartTable {...init} />
+    </figure>
+  );
+}
+
+const ROWS = 24;
+
+/** The visible range as a table, rendered only when expanded. */
+function ChartTable({ title, lines, format }: ChartSpec) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>
+        Table<span class="hidden"> of {displayText(title)}</span>
+      </summary>
+      {isOpen && <Rows title={title} lines={lines} format={format} />}
+    </details>
+  );
+}
+
+function Rows({ title, lines, format }: ChartSpec) {
+  const [first, ...columns] = dataOf(lines, ROWS);
+  return (
+    <div class="scroll">
+      <table>
+        <caption class="hidden">{displayText(title)}</caption>
+        <thead>
+          <tr>
+            <th scope="col">Time</th>
+            {lines.map(({ label }) => (
+              <th scope="col" key={label} class="number">
+                {displayText(label)}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {[...first].map((ms, row) => (
+            <tr key={ms}>
+              <th scope="row">{formatClock(ms)}</th>
+              {columns.map((column, at) => {
+                const value = column[row];
+                return (
+                  <td class="number" key={lines[at]?.label}>
+                    {value == null ? '–' : format(value)}
+                  </td>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

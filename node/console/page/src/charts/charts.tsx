@@ -1,0 +1,161 @@
+// The charts of the Scoreboard with their toolbar: time range, group, metric and annotation legend.
+
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
+import { Chart } from './chart.tsx';
+import { commonCauses, latencyChart, latencyMetrics, loadCharts, mediaCharts } from './chart-list.ts';
+import { HeatChart } from './heat-map.tsx';
+import { ALL_GROUPS_KEY } from '../state/history.ts';
+import { hostCharts, hostNames } from './host-charts.ts';
+import { AnnotationLegend } from './annotation-legend.tsx';
+import { chartWindow, history } from '../state/model.ts';
+import { displayText, formatClock } from '../state/text.ts';
+import { throughputCharts } from './throughput-chart.ts';
+
+const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
+  ['2 min', 120_000],
+  ['10 min', 600_000],
+  ['1 h', 3_600_000],
+  ['All', null],
+];
+
+/** Caches a key of the available choices and lines, recomputed only when the history changes. */
+const known = new WeakMap<object, { readonly version: number; readonly names: string }>();
+function choices(): string {
+  const last = known.get(history);
+  if (last?.version === history.version) return last.names;
+  const causes = history.groups.map((group) => commonCauses(history, group).map(({ label }) => label));
+  const names = `${history.metrics.length} ${history.groups.length} ${history.heatMetrics.length} ${causes.join()}`;
+  known.set(history, { version: history.version, names });
+  return names;
+}
+
+/** Re-renders when the visible range or the available choices change. */
+function useWindow(): void {
+  const [, show] = useState('');
+  useEffect(() => {
+    const listener = (): void => {
+      const { spanMs, isFollowing } = chartWindow;
+      const names = `${choices()} ${hostsShape()}`;
+      // The displayed time changes while the user pans, but not while the chart follows the run.
+      show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.range.toMs / 1000)}`);
+    };
+    listener();
+    return chartWindow.listen(listener);
+  }, []);
+}
+
+function Choice(props: { label: string; value: string; all?: string; names: readonly string[]; onChoose: (name: string) => void }) {
+  return (
+    <label class="choice">
+      <span>{props.label}</span>
+      <select value={props.value} onChange={(event) => props.onChoose(event.currentTarget.value)}>
+        {props.all !== undefined && <option value={ALL_GROUPS_KEY}>{props.all}</option>}
+        {props.names.map((name) => (
+          <option value={name} key={name}>
+            {displayText(name)}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}
+
+/** Returns the lowest limit of the percentile thresholds on this metric. */
+function limitOf(thresholds: readonly ThresholdResult[], metric: string, group: string): number | undefined {
+  const limits = thresholds
+    .filter(({ selector, unit, expression }) => unit === 'ms' && /^p\(|^max|^med/.test(expression) && selector.split('{')[0] === metric)
+    .filter(({ selector }) => group === ALL_GROUPS_KEY || !selector.includes('{') || selector.includes(`group:${group}`))
+    .map(({ limit }) => limit);
+  return limits.length === 0 ? undefined : Math.min(...limits);
+}
+
+/**
+ * Returns the candidates for the default latency metric: those with a threshold, then the main latencies of the
+ * endpoint types, then the join duration.
+ */
+const preferredMetrics = (thresholds: readonly ThresholdResult[]): string[] => [
+  ...thresholds.filter(({ unit }) => unit === 'ms').map(({ selector }) => selector.split('{')[0] ?? ''),
+  ...history.heatMetrics.filter((name) => !name.startsWith('ep_')),
+  ...history.heatMetrics,
+];
+
+/** Host lines are reselected only every this many updates, because selection reads every column and frequent changes would distract. */
+const HOST_CHOICE_VERSIONS = 5;
+const hostsShape = (): string =>
+  history.hosts.length === 0 ? '' : `${history.hosts.length} ${Math.floor(history.version / HOST_CHOICE_VERSIONS)}`;
+
+function HostCharts() {
+  const [chosen, setChosen] = useState<string>(ALL_GROUPS_KEY);
+  const names = hostNames(history);
+  const host = names.includes(chosen) ? chosen : ALL_GROUPS_KEY;
+  const charts = useMemo(() => hostCharts(history, host), [history, host, hostsShape()]);
+  if (names.length === 0) return null;
+  return (
+    <>
+      <div class="toolbar">
+        <Choice label="Hosts under test" value={host} all="all hosts" names={names} onChoose={setChosen} />
+      </div>
+      <div class="chart-grid">
+        {charts.map((chart) => (
+          <Chart key={`${host}${chart.title}`} {...chart} />
+        ))}
+      </div>
+    </>
+  );
+}
+
+export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] }) {
+  useWindow();
+  const [group, setGroup] = useState<string>(ALL_GROUPS_KEY);
+  const [metric, setMetric] = useState('');
+  const names = latencyMetrics(history);
+  const chosen = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
+  const limit = limitOf(thresholds, chosen, group);
+  const shape = `${group}|${chosen}|${limit}|${choices()}`;
+  // `shape` covers everything that determines the set of charts.
+  const lists = useMemo(
+    () => ({
+      throughput: throughputCharts(history, group),
+      load: loadCharts(history, group),
+      latency: chosen === '' ? [] : [latencyChart(history, chosen, group, limit)],
+      media: mediaCharts(history, group),
+    }),
+    [shape],
+  );
+  const heat = history.heatMetrics.includes(chosen) ? chosen : undefined;
+  const { isFollowing, spanMs } = chartWindow;
+  return (
+    <section class="charts" aria-labelledby="charts-title">
+      <h2 class="hidden" id="charts-title">
+        Charts over time
+      </h2>
+      <div class="toolbar">
+        <fieldset class="segments">
+          <legend class="hidden">Time range</legend>
+          {spans.map(([name, ms]) => (
+            <button type="button" key={name} aria-pressed={isFollowing && spanMs === ms} onClick={() => chartWindow.show(ms)}>
+              {name}
+            </button>
+          ))}
+        </fieldset>
+        <button type="button" disabled={isFollowing} onClick={() => chartWindow.follow()}>
+          {isFollowing ? 'Following' : `Follow (now at ${formatClock(chartWindow.range.toMs)})`}
+        </button>
+        <Choice label="Group" value={group} all="all groups" names={history.groups} onChoose={setGroup} />
+        {names.length > 0 && <Choice label="Latency" value={chosen} names={names} onChoose={setMetric} />}
+        <AnnotationLegend />
+      </div>
+      <div class="chart-grid">
+        {[...lists.throughput, ...lists.latency, ...lists.load].map((chart) => (
+          <Chart key={`${group}${chart.title}`} {...chart} />
+        ))}
+        {heat !== undefined && <HeatChart metric={heat} group={group} title={`${heat}, heat map`} />}
+        {lists.media.map((chart) => (
+          <Chart key={`${group}${chart.title}`} {...chart} />
+        ))}
+      </div>
+      <HostCharts />
+    </section>
+  );
+}

@@ -1,0 +1,70 @@
+// Downsamples the columns of the history for the charts. Each bucket becomes two points, its minimum and maximum, so a
+// spike of one second stays visible in a chart of three hours. Buckets are aligned to multiples of their size, a power
+// of two, so that lines do not flicker while the chart scrolls.
+
+import { extremeIndexes } from '../../../../results/render/view/downsample.ts';
+
+export interface DownsampledColumns {
+  readonly x: number[];
+  /** Null marks a missing value. */
+  readonly columns: (number | null)[][];
+}
+
+/** Returns the bucket size at which at most about `points` points are drawn. */
+export function bucketSizeOf(count: number, points: number): number {
+  let bucketSize = 1;
+  while (count / bucketSize > points / 2) bucketSize *= 2;
+  return count <= points ? 1 : bucketSize;
+}
+
+const numberOrNull = (value: number | undefined): number | null => (value === undefined || Number.isNaN(value) ? null : value);
+
+/** Downsamples the points from `from` to `to` (exclusive), plus one bucket at either end so that the lines reach the edges. */
+export function downsampleColumns(
+  times: Float64Array,
+  columns: readonly (Float32Array | null)[],
+  from: number,
+  to: number,
+  points: number,
+): DownsampledColumns {
+  const bucketSize = bucketSizeOf(to - from, points);
+  const first = Math.max(0, (Math.floor(from / bucketSize) - 1) * bucketSize);
+  const last = Math.min(times.length, (Math.ceil(to / bucketSize) + 1) * bucketSize);
+  const x: number[] = [];
+  const result: (number | null)[][] = columns.map(() => []);
+  if (bucketSize === 1) {
+    for (let index = first; index < last; index++) x.push(times[index] as number);
+    columns.forEach((column, at) => {
+      const out = result[at] as (number | null)[];
+      for (let index = first; index < last; index++) out.push(column === null ? null : numberOrNull(column[index]));
+    });
+    return { x, columns: result };
+  }
+  for (let start = first; start < last; start += bucketSize) {
+    const end = Math.min(last, start + bucketSize);
+    x.push(times[start] as number, ((times[start] as number) + (times[end - 1] as number)) / 2);
+  }
+  columns.forEach((column, at) => {
+    const out = result[at] as (number | null)[];
+    for (let start = first; start < last; start += bucketSize) {
+      const extremes = column === null ? null : extremeIndexes(column, start, Math.min(last, start + bucketSize));
+      out.push(...(extremes?.map((index) => numberOrNull(column?.[index])) ?? [null, null]));
+    }
+  });
+  return { x, columns: result };
+}
+
+/** Adds the columns element by element. The result is NaN where no column has a value. */
+export function sumHistoryColumns(columns: readonly (Float32Array | null)[], length: number): Float32Array {
+  const sum = new Float32Array(length).fill(Number.NaN);
+  for (const column of columns) {
+    if (column === null) continue;
+    for (let index = 0; index < length; index++) {
+      const value = column[index] as number;
+      if (Number.isNaN(value)) continue;
+      const old = sum[index] as number;
+      sum[index] = Number.isNaN(old) ? value : old + value;
+    }
+  }
+  return sum;
+}

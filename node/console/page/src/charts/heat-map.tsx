@@ -1,0 +1,191 @@
+// The latency heat map of a metric: time on the x axis, latency on the y axis, and sample count as intensity. It is
+// drawn on a canvas aligned with the charts, shows the counts under the pointer, and has a data table.
+
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { GUTTER, PADDING_RIGHT } from './chart.tsx';
+import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { bandLabel, computeHeatGrid, type HeatGrid } from './heat-bands.ts';
+import { ALL_GROUPS_KEY } from '../state/history.ts';
+import { paintAnnotations } from './annotation-paint.ts';
+import { chartWindow, history } from '../state/model.ts';
+import { observeAndRedraw } from '../components/redraw.ts';
+import { displayText, formatClock, formatCount, formatMs } from '../state/text.ts';
+import { themeColor } from '../state/theme.ts';
+
+const HEIGHT = 168;
+const BOTTOM = 26;
+const TOP = 10;
+/** Minimum column width that is still distinguishable. */
+const COLUMN_PX = 3;
+
+function heatGridOf(metric: string, group: string, columns: number): { picture: HeatGrid; boundsMs: readonly number[] } | null {
+  const heat = history.heat(metric, group);
+  if (heat === null) return null;
+  const { fromMs, toMs } = chartWindow.range;
+  const { counts, bands, boundsMs } = heat;
+  return { picture: computeHeatGrid({ times: history.times, stepMs: history.stepMs, counts, bands }, fromMs, toMs, columns), boundsMs };
+}
+
+function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: number): void {
+  const ratio = devicePixelRatio;
+  if (canvas.width !== Math.round(width * ratio)) canvas.width = Math.round(width * ratio);
+  if (canvas.height !== Math.round(HEIGHT * ratio)) canvas.height = Math.round(HEIGHT * ratio);
+  const context = canvas.getContext('2d');
+  if (context === null) return;
+  context.setTransform(1, 0, 0, 1, 0, 0);
+  context.clearRect(0, 0, canvas.width, canvas.height);
+  const plot = { left: GUTTER, top: TOP, width: width - GUTTER - PADDING_RIGHT, height: HEIGHT - TOP - BOTTOM };
+  const found = heatGridOf(metric, group, plot.width / (chartWindow.isMoving ? 2 * COLUMN_PX : COLUMN_PX));
+  if (found === null || plot.width <= 0) return;
+  const { picture: grid, boundsMs } = found;
+  context.scale(ratio, ratio);
+  const bandHeight = plot.height / grid.bandCount;
+  context.save();
+  context.beginPath();
+  context.rect(plot.left, plot.top, plot.width, plot.height);
+  context.clip();
+  context.fillStyle = themeColor('heat');
+  grid.columns.forEach(({ left, width: share }, column) => {
+    const x = plot.left + left * plot.width;
+    for (let band = 0; band < grid.bandCount; band++) {
+      const strength = grid.strength[column * grid.bandCount + band] as number;
+      if (strength === 0) continue;
+      context.globalAlpha = strength;
+      context.fillRect(x, plot.top + plot.height - (band + 1) * bandHeight, share * plot.width + 0.4, bandHeight - 0.5);
+    }
+  });
+  context.restore();
+  paintAxes(context, plot, grid, boundsMs);
+  context.setTransform(1, 0, 0, 1, 0, 0);
+  const { fromMs, toMs } = chartWindow.range;
+  const box = { left: plot.left * ratio, top: plot.top * ratio, width: plot.width * ratio, height: plot.height * ratio };
+  paintAnnotations(context, box, fromMs, toMs, ratio);
+}
+
+function paintAxes(
+  context: CanvasRenderingContext2D,
+  plot: { left: number; top: number; width: number; height: number },
+  { bandFirst, bandCount }: HeatGrid,
+  boundsMs: readonly number[],
+): void {
+  const { fromMs, toMs } = chartWindow.range;
+  context.fillStyle = themeColor('dim');
+  context.font = '11px system-ui, sans-serif';
+  context.textAlign = 'right';
+  context.textBaseline = 'middle';
+  const every = Math.max(1, Math.ceil(bandCount / 5));
+  for (let band = every - 1; band < bandCount; band += every) {
+    const bound = boundsMs[bandFirst + band];
+    if (bound !== undefined) context.fillText(formatMs(bound), plot.left - 8, plot.top + plot.height * (1 - (band + 1) / bandCount) + 1);
+  }
+  const stepMs =
+    [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200]
+      .map((s) => s * 1000)
+      .find((ms) => (ms / (toMs - fromMs)) * plot.width >= 64) ?? 10_800_000;
+  context.textAlign = 'center';
+  for (let ms = Math.ceil(fromMs / stepMs) * stepMs; ms <= toMs; ms += stepMs)
+    context.fillText(formatClock(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
+}
+
+/** `group` is a group name or `ALL`. */
+export function HeatChart({ metric, group, title }: { metric: string; group: string; title: string }) {
+  const container = useRef<HTMLDivElement>(null);
+  const canvas = useRef<HTMLCanvasElement>(null);
+  const [isOpen, setOpen] = useState(false);
+  const [readout, setReadout] = useState('');
+  useEffect(() => {
+    const at = container.current;
+    const on = canvas.current;
+    if (at === null || on === null) return;
+    const stopPointer = listenToPointer(on);
+    const kept = observeAndRedraw(at, { draw: (width) => paint(on, metric, group, width) });
+    return () => {
+      stopPointer();
+      kept.stop();
+    };
+  }, [metric, group]);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (!event.ctrlKey && !event.metaKey && handleChartKey(event.key)) event.preventDefault();
+  };
+  const onPointerMove = (event: PointerEvent): void =>
+    setReadout(readoutAt(metric, group, event.offsetX, canvas.current?.clientWidth ?? 1));
+  return (
+    <figure class="chart card">
+      <figcaption>
+        <h3>{displayText(title)}</h3>
+        <p class="dim told">
+          {readout === '' ? `${group === ALL_GROUPS_KEY ? 'all groups' : displayText(group)}; stronger color = more samples` : readout}
+        </p>
+      </figcaption>
+      <div
+        class="plot"
+        ref={container}
+        tabIndex={0}
+        role="group"
+        aria-roledescription="heat map"
+        aria-label={`${displayText(title)}; arrow keys pan, plus and minus zoom, End follows the run`}
+        onKeyDown={onKeyDown}
+      >
+        <canvas
+          class="heat"
+          ref={canvas}
+          onPointerDown={onPointerMove}
+          onPointerMove={onPointerMove}
+          // Lifting a finger also fires pointerleave, so keep the readout for touch input.
+          onPointerLeave={(event) => event.pointerType !== 'touch' && setReadout('')}
+        />
+      </div>
+      <details class="table-behind" onToggle={(event) => setOpen(event.currentTarget.open)}>
+        <summary>
+          Table<span class="hidden"> of {displayText(title)}</span>
+        </summary>
+        {isOpen && <HeatTable metric={metric} group={group} title={title} />}
+      </details>
+    </figure>
+  );
+}
+
+function readoutAt(metric: string, group: string, x: number, width: number): string {
+  const { fromMs, toMs } = chartWindow.range;
+  const share = (x - GUTTER) / Math.max(1, width - GUTTER - PADDING_RIGHT);
+  const heat = history.heat(metric, group);
+  const index = history.indexAt(fromMs + share * (toMs - fromMs));
+  if (heat === null || share < 0 || share > 1 || index < 0) return '';
+  const counts = heat.counts.subarray(index * heat.bands, (index + 1) * heat.bands);
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  const top = counts.reduce((best, count, band) => (count > (counts[best] ?? 0) ? band : best), 0);
+  return `${formatClock(history.times[index])} · ${formatCount(total)} samples, most ${bandLabel(heat.boundsMs, top, formatMs)}`;
+}
+
+function HeatTable({ metric, group, title }: { metric: string; group: string; title: string }) {
+  const heat = history.heat(metric, group);
+  const { fromMs, toMs } = chartWindow.range;
+  if (heat === null) return <p class="dim">nothing recorded</p>;
+  const sums = new Array<number>(heat.bands).fill(0);
+  for (let index = Math.max(0, history.indexAt(fromMs)); index <= history.indexAt(toMs); index++)
+    for (let band = 0; band < heat.bands; band++) sums[band] = (sums[band] as number) + (heat.counts[index * heat.bands + band] as number);
+  const rows = sums.map((sum, band) => ({ sum, label: bandLabel(heat.boundsMs, band, formatMs) })).filter(({ sum }) => sum > 0);
+  return (
+    <div class="scroll">
+      <table>
+        <caption class="hidden">{displayText(title)}</caption>
+        <thead>
+          <tr>
+            <th scope="col">Latency</th>
+            <th scope="col" class="number">
+              Samples
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map(({ sum, label }) => (
+            <tr key={label}>
+              <th scope="row">{label}</th>
+              <td class="number">{formatCount(sum)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

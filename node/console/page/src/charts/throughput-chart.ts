@@ -1,0 +1,58 @@
+// The throughput chart: requests per second and failed requests per second, summed over all kinds of requests.
+
+import { REQUEST_SERIES, type RequestSeries } from '../../../../results/aggregate/request-series.ts';
+import type { ChartSpec } from './chart-spec.ts';
+import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from '../state/history.ts';
+import { formatCount } from '../state/text.ts';
+
+interface Throughput {
+  readonly requests: Float32Array;
+  readonly failed: Float32Array;
+}
+
+/** A second without samples is stored as NaN and counts as zero here. */
+const valueAt = (column: Float32Array | null, index: number): number => column?.[index] || 0;
+
+function addSeries(sum: Throughput, history: TimelineStore, series: RequestSeries, group: string): void {
+  const column = (metric: string | undefined, name: MetricColumn): Float32Array | null =>
+    metric === undefined ? null : history.column(metricKey(metric, group, name));
+  const outcome = series.failed ?? series.passed;
+  const responses = column(series.latency, 'perS');
+  const attempts = column(series.attempts, 'perS');
+  const outcomes = column(outcome, 'perS');
+  const fraction = column(outcome, 'share');
+  if (responses === null && attempts === null && outcomes === null) return;
+  for (let index = 0; index < history.length; index++) {
+    const trueFraction = fraction === null ? 1 : valueAt(fraction, index);
+    const failed = valueAt(outcomes, index) * (series.passed === undefined ? trueFraction : 1 - trueFraction);
+    sum.failed[index] = valueAt(sum.failed, index) + failed;
+    sum.requests[index] = valueAt(sum.requests, index) + Math.max(valueAt(responses, index), valueAt(attempts, index), failed);
+  }
+}
+
+/** Returns no chart if the group makes no requests. */
+export function throughputCharts(history: TimelineStore, group: string): ChartSpec[] {
+  const recorded = history.metrics.filter(
+    (series) => series.group !== ALL_GROUPS_KEY && (group === ALL_GROUPS_KEY || series.group === group),
+  );
+  const kinds = REQUEST_SERIES.filter((series) => recorded.some(({ metric }) => Object.values(series).includes(metric)));
+  if (kinds.length === 0) return [];
+  const groups = new Set(recorded.map((series) => series.group));
+  let cached: (Throughput & { readonly version: number }) | null = null;
+  const current = (): Throughput => {
+    if (cached?.version === history.version) return cached;
+    cached = { version: history.version, requests: new Float32Array(history.length), failed: new Float32Array(history.length) };
+    for (const series of kinds) for (const name of groups) addSeries(cached, history, series, name);
+    return cached;
+  };
+  return [
+    {
+      title: 'Requests per second',
+      format: formatCount,
+      lines: [
+        { label: 'requests', tone: 'series-1', isFilled: true, read: () => current().requests },
+        { label: 'failed', tone: 'bad', isFilled: true, read: () => current().failed },
+      ],
+    },
+  ];
+}

@@ -1,0 +1,92 @@
+// Draws the tables of node/results/render/view, and plain tables of texts. A long table shows its first rows and a button that
+// reveals the rest.
+
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/render/view/table.ts';
+import { Card, UntrustedText } from './components.tsx';
+import { displayText, nameLengthOf } from '../state/text.ts';
+
+const ROWS_FIRST = 24;
+const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };
+
+/** Leaves percentiles and metric names, such as `p95` and `http_reqs`, as they are. */
+const capitalized = (title: string): string => (/^p\d|_/.test(title) ? title : title.replace(/^cpu|^./, (first) => first.toUpperCase()));
+
+export interface TableOptions {
+  readonly class?: string;
+  readonly rowsFirst?: number;
+  /** Replacements for column headers, by column title. */
+  readonly headers?: Readonly<Record<string, ComponentChildren>>;
+  /** Words that screen readers announce in place of a color. */
+  readonly toneLabels?: Readonly<Partial<Record<CellTone, string>>>;
+  /** Number of characters after which a numeric cell is truncated. */
+  readonly numberLengthMax?: number;
+}
+
+export function TableView({ caption, table, ...options }: { caption: string; table: Table } & TableOptions) {
+  const { rowsFirst = ROWS_FIRST, headers = {}, toneLabels = {}, numberLengthMax = 40 } = options;
+  const [isAll, setAll] = useState(false);
+  const { columns, rows } = webTable(table);
+  const shownRows = isAll ? rows : rows.slice(0, rowsFirst);
+  const nameLength = nameLengthOf(rows.map(([cell]) => ({ name: cell?.text ?? '' })));
+  const numeric = columns.map(isNumeric);
+  return (
+    <div class="scroll">
+      <table class={options.class}>
+        <caption class="hidden">{caption}</caption>
+        <thead>
+          <tr>
+            {columns.map(({ title }, column) => (
+              <th scope="col" key={title} class={numeric[column] ? 'number' : ''}>
+                {Object.hasOwn(headers, title) ? headers[title] : displayText(capitalized(title))}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {shownRows.map((cells, row) => (
+            // The rows never reorder independently of their content, so the index is a safe key.
+            <tr key={row}>
+              {cells.map(({ text, note, tone = 'name' }, column) => {
+                const Cell = column === 0 ? 'th' : 'td';
+                const classes = `${numeric[column] ? 'number' : ''} ${TONE_CLASSES[tone]}`.trim();
+                return (
+                  <Cell key={columns[column]?.title} class={classes} {...(column === 0 ? { scope: 'row' } : {})}>
+                    <UntrustedText text={text} max={numeric[column] ? numberLengthMax : nameLength} />
+                    {note !== '' && <span class="dim"> {displayText(note, 48)}</span>}
+                    {(toneLabels[tone] ?? text) !== text && <span class="hidden"> {toneLabels[tone]}</span>}
+                  </Cell>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {rows.length > shownRows.length && (
+        <button type="button" class="link" onClick={() => setAll(true)}>
+          Show all {rows.length}
+        </button>
+      )}
+    </div>
+  );
+}
+
+/** Draws a section as a card, or nothing if it has no rows. `children` follow the table. */
+export function TableCard(props: { section: TableSection; id: string; title?: string; children?: ComponentChildren } & TableOptions) {
+  const { section, id, title = displayText(capitalized(section.title)), children, ...options } = props;
+  if (section.rows.length === 0) return null;
+  return (
+    <Card title={title} id={id} aside={section.note ? <span class="dim">{section.note}</span> : null}>
+      <TableView caption={title} table={section} {...options} />
+      {children}
+    </Card>
+  );
+}
+
+/** The first `texts` columns hold text, and the others numbers. */
+export function Grid(props: { caption: string; head: readonly string[]; rows: readonly (readonly string[])[]; texts?: number }) {
+  const { caption, head, rows, texts = 1 } = props;
+  const columns = head.map((title, column) => ({ title, kind: column < texts ? ('text' as const) : ('number' as const) }));
+  return <TableView caption={caption} table={{ columns, rows: rows.map((row) => row.map((text) => ({ text }))) }} />;
+}

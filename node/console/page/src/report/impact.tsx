@@ -1,0 +1,52 @@
+// The faults in a run's report: those that are still active, the impact table with the details of each fault, and the
+// hosts that scouts monitored.
+
+import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../../../results/impact/format.ts';
+import type { Summary } from '../../../../results/schemas/summary-types.ts';
+import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../results/render/view/faults.ts';
+import { TableCard } from '../components/grid.tsx';
+import { UntrustedText } from '../components/components.tsx';
+
+export function UnhealedFaults({ summary }: { summary: Summary }) {
+  const stuck = unhealedFaults(summary);
+  if (stuck.length === 0) return null;
+  return (
+    <ul class="troubles" aria-label="Still broken">
+      {stuck.map(({ text, commands }) => (
+        <li key={text} class="bad">
+          <UntrustedText text={text} max={600} />
+          <pre class="scroll">{commands.join('\n')}</pre>
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summary }) {
+  return (
+    <>
+      {faults !== undefined && (
+        <TableCard section={impactTable(faults.plays)} id="run-impact">
+          {faults.plays.map((play) => (
+            <details key={`${injectionName(play)} ${play.atMs}`} open={play.impact?.outcome === 'not-recovered'}>
+              <summary>
+                <UntrustedText text={`${injectionName(play)}: ${injectionText(play)}`} max={200} />
+              </summary>
+              <ul>
+                {injectionDetails(play).map(([label, texts]) => (
+                  <li key={label}>
+                    <strong>{label}</strong> <UntrustedText text={texts.join('; ')} max={1200} />
+                  </li>
+                ))}
+              </ul>
+            </details>
+          ))}
+          <p class="dim">
+            {RECOVERY_NOTE} <UntrustedText text={faults.method} max={600} />
+          </p>
+        </TableCard>
+      )}
+      <TableCard section={hostTable(hosts)} id="run-hosts" title="Hosts of the run" />
+    </>
+  );
+}

@@ -1,0 +1,34 @@
+// The top of the live view and of the report: the target address and the key metrics as large tiles.
+
+import type { KeyMetric } from '../../../../results/summary/key-metrics.ts';
+import { targetsText } from '../../../../results/summary/target-addresses.ts';
+import { UntrustedText } from '../components/components.tsx';
+import { displayText } from '../state/text.ts';
+
+export function Target({ addresses = [] }: { addresses: readonly string[] | undefined }) {
+  if (addresses.length === 0) return null;
+  return (
+    <p class="target">
+      <span class="dim">Target</span>{' '}
+      <strong>
+        <UntrustedText text={targetsText(addresses)} />
+      </strong>
+    </p>
+  );
+}
+
+export function KeyMetrics({ metrics, isSecondary = false }: { metrics: readonly KeyMetric[]; isSecondary?: boolean }) {
+  if (metrics.length === 0) return null;
+  return (
+    <dl class={`figures ${isSecondary ? 'secondary' : 'key-metrics'}`}>
+      {metrics.map(({ label, value, detail, isBad }) => (
+        <div class="figure" key={`${label} ${detail}`}>
+          <dt>{label}</dt>
+          <dd class={isBad === true ? 'bad' : ''}>
+            {value} <small>{displayText(detail, 60)}</small>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

@@ -1,0 +1,141 @@
+// The report of a run, built from summary.json: the verdict and its reasons, followed by requests, load, thresholds,
+// metrics, errors, nodes and events.
+
+import type { ComponentChildren } from 'preact';
+import { describeExit } from '../../../../base/errors.ts';
+import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
+import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
+import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
+import { formatDuration } from '../../../../stats/units.ts';
+import { browserTable, metricTables, worstStreamTable } from '../../../../results/render/view/metrics.ts';
+import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
+import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
+import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../results/render/view/run.ts';
+import type { RunRow } from '../../../protocol.ts';
+import { TableCard, TableView } from '../components/grid.tsx';
+import { ImpactOfRun, UnhealedFaults } from './impact.tsx';
+import { KeyMetrics, Target } from './key-metrics.tsx';
+import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { RequestsOfRun } from './requests.tsx';
+import { SmallCurve } from '../components/small-curve.tsx';
+import { displayText } from '../state/text.ts';
+import { Thresholds } from './thresholds.tsx';
+
+export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['verdict']>>, Tone>> = {
+  pass: 'good',
+  fail: 'bad',
+  tainted: 'warn',
+  stopped: 'warn',
+  running: 'accent',
+  unknown: 'calm',
+};
+
+/** `children` are placed between the thresholds and the metric tables. */
+export function ReportView({
+  summary,
+  download,
+  children,
+}: {
+  summary: Summary;
+  download: ComponentChildren;
+  children?: ComponentChildren;
+}) {
+  const { run, verdict, load, errors, nodes, events, artifacts } = summary;
+  const loadSection = loadTable(summary);
+  const outcome = outcomeOf(verdict);
+  const first = mainReasonOf(summary);
+  return (
+    <article class="report" aria-label={`Report of run ${displayText(run.runId)}`}>
+      <UnhealedFaults summary={summary} />
+      <section class="card overview">
+        <div class="clock">
+          <div class="clock-head">
+            <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
+            {run.madeAloneBy !== undefined && (
+              <strong class="warn">
+                measured by <UntrustedText text={run.madeAloneBy} max={40} /> only
+              </strong>
+            )}
+            <span class="dim">
+              {verdict.exit === verdict.verdict ? '' : `${describeExit(verdict.exit)}, `}exit code {verdict.exitCode}
+            </span>
+          </div>
+          <p class="time">
+            {formatDuration(run.durationMs)}
+            {isCutShort(run) && <small> of {formatDuration(run.plannedDurationMs)}</small>}
+          </p>
+          <p class="dim scenario">
+            <UntrustedText text={run.scenario} max={60} /> · run <UntrustedText text={run.runId} max={24} />
+            {run.startedWallMs === null ? '' : ` · ${new Date(run.startedWallMs).toLocaleString()}`}
+          </p>
+          {download}
+        </div>
+        <div class="results">
+          <Target addresses={run.targets} />
+          <KeyMetrics metrics={keyMetrics(summary)} />
+          <KeyMetrics metrics={secondaryMetrics(summary)} isSecondary />
+        </div>
+      </section>
+      {verdict.reasons.length > 0 && (
+        <ul class="troubles" aria-label="Reasons">
+          {verdict.reasons.map(({ code, message, level }) => (
+            <li key={code} class={level === 'fail' ? 'bad' : level === 'taint' ? 'warn' : 'note'}>
+              <UntrustedText text={message} max={300} />
+            </li>
+          ))}
+        </ul>
+      )}
+      {first.hint !== null && (
+        <p class="notice calm">
+          <UntrustedText text={`${first.text}. What to do: ${first.hint}`} max={600} />
+        </p>
+      )}
+      <ImpactOfRun summary={summary} />
+      <RequestsOfRun requests={summary.requests} />
+      <div class="columns">
+        <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
+          <SmallCurve
+            label="Endpoints over the run"
+            stepMs={load.curve.stepMs}
+            main={load.curve.active}
+            other={load.curve.planned}
+            mainName="active"
+            otherName="planned"
+          />
+          <TableView caption="Load by group" table={loadSection} />
+        </Card>
+        <Thresholds thresholds={summary.thresholds} when="measured" isCompleted={run.end === 'completed'} />
+      </div>
+      {children}
+      {summary.categories.map(({ category, metrics }) => (
+        <Category key={category} category={category} metrics={metrics} />
+      ))}
+      <TableCard section={browserTable(summary)} id="run-browsers" />
+      <TableCard section={worstStreamTable(summary)} id="run-pairs" />
+      <TableCard section={errorTable(errors)} id="errors" />
+      {/* After a run, the live cards with the plain titles are on the same page, and titles must be unique. */}
+      <TableCard section={nodeTable(nodes.toSorted(byImportance))} id="run-nodes" title="Nodes of the run" />
+      <TableCard section={locationTable(summary)} id="run-places" title="Locations of the run" />
+      <TableCard section={eventTable(events)} id="run-events" title="Run events" />
+      <Card title="Files" id="run-files">
+        <TableView caption="Files" table={fileTable(summary)} />
+        {artifacts !== undefined && (
+          <p class="dim">
+            <UntrustedText text={artifacts.store} />: {artifactStateText(artifacts)}
+          </p>
+        )}
+      </Card>
+    </article>
+  );
+}
+
+function Category({ category, metrics }: CategorySummary) {
+  const { trends, scores, scalars } = metricTables(metrics);
+  return (
+    <Card title={`Metrics: ${displayText(category)}`} id={`metrics-${category.replace(/\W+/g, '-')}`}>
+      {trends.rows.length > 0 && <TableView caption="Latencies" table={trends} />}
+      {scores.rows.length > 0 && <TableView caption="Scores" table={scores} />}
+      {scalars.rows.length > 0 && <TableView caption="Counters and rates" table={scalars} />}
+    </Card>
+  );
+}

@@ -1,0 +1,74 @@
+// The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
+// limit, whether that is an upper or a lower limit.
+
+import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
+import { formatValue } from '../../../../stats/units.ts';
+import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/run.ts';
+import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { formatShare, NONE } from '../state/text.ts';
+
+const isLowerLimit = (expression: string): boolean => expression.includes('>');
+
+/** Returns the remaining margin as a fraction of the limit. It is negative if the threshold is not met. */
+function marginOf({ expression, observed, limit }: ThresholdResult): number | null {
+  if (observed === null) return null;
+  const scale = Math.abs(limit) || 1;
+  return (isLowerLimit(expression) ? observed - limit : limit - observed) / scale;
+}
+
+function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
+  if (!isMet) return 'bad';
+  if (threshold.state === 'no-samples') return 'calm';
+  return (marginOf(threshold) ?? 1) < 0.1 ? 'warn' : 'good';
+}
+
+interface ThresholdsProps {
+  readonly thresholds: readonly ThresholdResult[];
+  readonly when?: 'now' | 'measured';
+  /** While the swarm forms, thresholds are not reported yet, although the scenario may have some. */
+  readonly isForming?: boolean;
+  /** The run completed its plan, so a threshold without samples is not met, as in the verdict. */
+  readonly isCompleted?: boolean;
+}
+
+export function Thresholds({ thresholds, when = 'now', isForming = false, isCompleted = false }: ThresholdsProps) {
+  const isMet = ({ state }: ThresholdResult): boolean => state === 'pass' || (state === 'no-samples' && !isCompleted);
+  const failing = thresholds.filter((threshold) => !isMet(threshold)).length;
+  const aside = failing === 0 ? null : <Chip tone="bad">{`${failing} of ${thresholds.length} not met`}</Chip>;
+  return (
+    // After a run, the live card and the report's card are on the same page, so their titles differ.
+    <Card title={when === 'now' ? 'Thresholds' : 'Thresholds, measured'} aside={aside}>
+      {thresholds.length === 0 && (
+        <p class="dim">{isForming ? 'Thresholds are evaluated once the load starts.' : 'The scenario has no thresholds.'}</p>
+      )}
+      <ul class="thresholds">
+        {thresholds.map((threshold) => {
+          const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
+          const margin = marginOf(threshold);
+          const tone = toneOf(threshold, isMet(threshold));
+          const measured = observed === null ? NONE : observedText(threshold);
+          const fill =
+            observed === null ? 0 : isLowerLimit(expression) ? limit / Math.max(1e-12, observed) : observed / (Math.abs(limit) || 1);
+          return (
+            <li key={selector + expression}>
+              <div class="threshold-head">
+                <span class="threshold-name">
+                  <UntrustedText text={selector} max={64} /> <code>{expression}</code>
+                </span>
+                <Chip tone={tone}>{THRESHOLD_STATES[state].text}</Chip>
+              </div>
+              <Bar share={fill / 1.25} mark={0.8} tone={tone} label={`measured ${measured}, limit ${formatValue(limit, unit)}`} />
+              <div class="threshold-foot dim">
+                <span>
+                  {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
+                  {abortOnFail ? ' · ends the run' : ''}
+                </span>
+                <span>{margin === null ? '' : `${formatShare(Math.abs(margin))} ${margin >= 0 ? 'left' : 'over'}`}</span>
+              </div>
+            </li>
+          );
+        })}
+      </ul>
+    </Card>
+  );
+}

@@ -1,0 +1,222 @@
+// The Runs tab: the list of stored runs, the report of one run, and the comparison of two. The selection is in the URL,
+// so it can be bookmarked and shared.
+
+import { useEffect, useState } from 'preact/hooks';
+import { shellJoin } from '../../../base/shell-quote.ts';
+import type { Summary } from '../../../results/schemas/summary-types.ts';
+import { formatDuration } from '../../../stats/units.ts';
+import { outcomeOf } from '../../../results/render/view/outcome.ts';
+import { olderFirst } from '../../../results/render/view/run-pairs.ts';
+import type { RunRow } from '../../protocol.ts';
+import { RerunDialog } from './rerun-dialog.tsx';
+import { ApiError, api } from './state/api.ts';
+import { type ChartedRun, createStoredChartedRun } from './state/charted-run.ts';
+import { RunComparison } from './report/run-comparison.tsx';
+import { EndedRun } from './report/ended-run.tsx';
+import { useRefreshKey } from './state/freshness.ts';
+import { updateModel, useModel } from './state/model.ts';
+import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
+import { outcomeTone } from './report/report.tsx';
+import { ReportDownload } from './report/report-download.tsx';
+import { goTo } from './state/route.ts';
+import { displayText, NONE } from './state/text.ts';
+
+interface Loaded<T> {
+  readonly value: T | null;
+  readonly error: unknown;
+}
+
+/** Loads a value. A change of `key` clears and reloads it; a change of `fresh` reloads it while the old value stays visible. */
+function useLoaded<T>(key: string, load: () => Promise<T>, fresh = ''): Loaded<T> {
+  const [loaded, setLoaded] = useState<Loaded<T>>({ value: null, error: null });
+  // The key identifies the requested value.
+  useEffect(() => {
+    setLoaded({ value: null, error: null });
+  }, [key]);
+  useEffect(() => {
+    let isWanted = true;
+    load().then(
+      (value) => isWanted && setLoaded({ value, error: null }),
+      (error: unknown) => isWanted && setLoaded(({ value }) => ({ value, error })),
+    );
+    return () => {
+      isWanted = false;
+    };
+  }, [key, fresh]);
+  return loaded;
+}
+
+export function RunsTab({ path }: { path: readonly string[] }) {
+  const [first, second] = path;
+  if (first !== undefined && second !== undefined) return <Comparison left={first} right={second} />;
+  if (first !== undefined) return <OneRun id={first} />;
+  return <RunList />;
+}
+
+function RunList() {
+  const { value: runs, error } = useLoaded('runs', api.runs, useRefreshKey());
+  const { session } = useModel();
+  const [chosen, setChosen] = useState<readonly string[]>([]);
+  const [again, setAgain] = useState<string | null>(null);
+  const [problem, setProblem] = useState<unknown>(null);
+  const start = (id: string, agreedUsd: number | null): void => {
+    setProblem(null);
+    api.startAgain(id, agreedUsd).then(() => goTo('live'), setProblem);
+  };
+  const toggle = (id: string): void => setChosen(chosen.includes(id) ? chosen.filter((one) => one !== id) : [...chosen, id].slice(-2));
+  const aside = (
+    <button type="button" disabled={chosen.length !== 2} onClick={() => goTo('runs', ...chosen)}>
+      {chosen.length === 2 ? 'Compare selected' : `Choose ${2 - chosen.length} to compare`}
+    </button>
+  );
+  return (
+    <Card title="Runs" aside={aside}>
+      {runs === null && error === null && <Loading what="runs" />}
+      {error !== null && <ErrorNotice error={error} />}
+      {problem !== null && <ErrorNotice error={problem} />}
+      {runs?.length === 0 && <p class="dim">No runs yet.</p>}
+      {runs !== null && runs.length > 0 && (
+        <div class="scroll">
+          <table aria-label="Runs" class="runs">
+            <thead>
+              <tr>
+                <th scope="col">
+                  <span class="hidden">Compare</span>
+                </th>
+                <th scope="col">Verdict</th>
+                <th scope="col">Scenario</th>
+                <th scope="col">Started</th>
+                <th scope="col" class="number">
+                  Duration
+                </th>
+                <th scope="col">Reason</th>
+                <th scope="col">
+                  <span class="hidden">Again</span>
+                </th>
+              </tr>
+            </thead>
+            <tbody>
+              {runs.map((run) => (
+                <Run
+                  key={run.id}
+                  run={run}
+                  isChosen={chosen.includes(run.id)}
+                  onToggle={() => toggle(run.id)}
+                  onAgain={session?.canStart === true ? () => setAgain(run.id) : null}
+                />
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+      {again !== null && <RerunDialog id={again} onStart={(agreedUsd) => start(again, agreedUsd)} onClose={() => setAgain(null)} />}
+    </Card>
+  );
+}
+
+interface RunProps {
+  readonly run: RunRow;
+  readonly isChosen: boolean;
+  readonly onToggle: () => void;
+  /** Null if the session may not start runs. */
+  readonly onAgain: (() => void) | null;
+}
+
+/** A short format leaves room for the verdict on narrow screens. */
+const START_STYLE = { dateStyle: 'short', timeStyle: 'short' } as const;
+
+function Run({ run, isChosen, onToggle, onAgain }: RunProps) {
+  const { isKept } = run;
+  const { id, scenario, startedWallMs, durationMs, verdict, exitCode, reason } = run;
+  const outcome = outcomeOf(run);
+  const hasReport = verdict === 'pass' || verdict === 'fail' || verdict === 'tainted';
+  return (
+    <tr>
+      <td>
+        <input type="checkbox" checked={isChosen} disabled={!hasReport} aria-label={`Compare ${displayText(id)}`} onChange={onToggle} />
+      </td>
+      <td class="verdict">
+        <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
+        {exitCode !== null && exitCode !== 0 && <span class="dim"> exit {exitCode}</span>}
+      </td>
+      <th scope="row">
+        {hasReport ? (
+          <a href={`#/runs/${encodeURIComponent(id)}`} title={displayText(id)}>
+            {displayText(scenario, 60)}
+          </a>
+        ) : (
+          <UntrustedText text={scenario} max={48} />
+        )}
+      </th>
+      <td class="when nowrap">{startedWallMs === null ? NONE : new Date(startedWallMs).toLocaleString([], START_STYLE)}</td>
+      <td class="length number">{durationMs === 0 ? NONE : formatDuration(durationMs)}</td>
+      <td class="reason">
+        <UntrustedText text={reason} max={100} />
+      </td>
+      <td class="again">
+        {isKept && onAgain !== null && (
+          <button type="button" class="small" aria-label={`Run ${displayText(id)} again`} onClick={onAgain}>
+            Again…
+          </button>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+const Back = () => (
+  <p>
+    <a href="#/runs">← All runs</a>
+  </p>
+);
+
+/** Loads a stored run. It has no timeline if it never started or was coordinated on another machine. */
+async function loadStoredRun(id: string): Promise<{ summary: Summary; run: ChartedRun | null }> {
+  const [summary, timeline] = await Promise.all([api.summary(id), api.runTimeline(id).catch(noTimeline)]);
+  return { summary, run: timeline === null ? null : createStoredChartedRun(timeline, summary) };
+}
+
+function noTimeline(error: unknown): null {
+  if (error instanceof ApiError && error.code === 'QUILT_NO_TIMELINE') return null;
+  throw error;
+}
+
+/** Makes the browser tab's title describe the open view instead of the watched run. */
+function useViewingLabel(what: string): void {
+  useEffect(() => {
+    updateModel({ viewingLabel: what });
+    return () => updateModel({ viewingLabel: null });
+  }, [what]);
+}
+
+function OneRun({ id }: { id: string }) {
+  const { value, error } = useLoaded(id, () => loadStoredRun(id));
+  useViewingLabel(value === null ? 'report' : outcomeOf(value.summary.verdict));
+  return (
+    <>
+      <Back />
+      {error !== null && <ErrorNotice error={error} />}
+      {value === null && error === null && <Loading what="the report" />}
+      {value !== null && <EndedRun {...value} download={<ReportDownload id={id} runId={value.summary.run.runId} />} />}
+      <CommandLine command={shellJoin('quilt-swarm', 'report', `runs/${id}`)} />
+    </>
+  );
+}
+
+function Comparison({ left, right }: { left: string; right: string }) {
+  const summaryOf = async (id: string) => ({ id, summary: await api.summary(id) });
+  const { value, error } = useLoaded(`${left}/${right}`, async () =>
+    olderFirst(...(await Promise.all([summaryOf(left), summaryOf(right)]))),
+  );
+  useViewingLabel('comparison');
+  const ids = value?.map(({ id }) => id) ?? [left, right];
+  return (
+    <>
+      <Back />
+      {error !== null && <ErrorNotice error={error} />}
+      {value === null && error === null && <Loading what="the comparison" />}
+      {value !== null && <RunComparison runs={value} />}
+      <CommandLine command={shellJoin('quilt-swarm', 'compare', ...ids.map((id) => `runs/${id}`))} />
+    </>
+  );
+}

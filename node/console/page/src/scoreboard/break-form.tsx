@@ -1,0 +1,117 @@
+// The dialog that injects an ad hoc fault. It takes the arguments of `quilt-swarm break` and shows the command line as
+// the user types. The server validates the input, which is kept if it is rejected.
+
+import { useEffect, useState } from 'preact/hooks';
+import { shellJoin } from '../../../../base/shell-quote.ts';
+import { type BreakRequest, breakArgv } from '../../../../plan/fault-format.ts';
+import type { FaultTypeRow } from '../../../protocol.ts';
+import { api } from '../state/api.ts';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { ErrorNotice } from '../components/components.tsx';
+
+const INITIAL_VALUES = { type: '', options: '', for: '30s', where: '', pick: '' };
+type FormValues = typeof INITIAL_VALUES;
+
+const given = (text: string): string | undefined => text.trim() || undefined;
+
+/** Returns null if the labels are malformed, because ignoring them would affect unintended hosts. */
+function toRequest(values: FormValues, { type, isMoment, isPlaced }: FaultTypeRow): BreakRequest | null {
+  const what = { fault: type, options: given(values.options), for: isMoment ? undefined : given(values.for) };
+  if (isPlaced) return what;
+  const pairs = given(values.where)
+    ?.split(',')
+    .map((pair) => pair.split('=').map(given));
+  if (pairs?.some((pair) => pair.length !== 2 || pair.includes(undefined))) return null;
+  return { ...what, where: pairs && Object.fromEntries(pairs), pick: given(values.pick) };
+}
+
+export function BreakButton({ isPossible, onBreak }: { isPossible: boolean; onBreak: (request: BreakRequest) => void }) {
+  const [isOpen, setOpen] = useState(false);
+  const [values, setValues] = useState(INITIAL_VALUES);
+  return (
+    <>
+      <button type="button" class="danger" disabled={!isPossible} title="quilt-swarm break" onClick={() => setOpen(true)}>
+        Break…
+      </button>
+      {isOpen && <BreakForm typed={values} onTyped={setValues} onBreak={onBreak} onClose={() => setOpen(false)} />}
+    </>
+  );
+}
+
+interface BreakFormProps {
+  readonly typed: FormValues;
+  readonly onTyped: (values: FormValues) => void;
+  readonly onBreak: (request: BreakRequest) => void;
+  readonly onClose: () => void;
+}
+
+function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps) {
+  const [types, setTypes] = useState<readonly FaultTypeRow[]>([]);
+  const [error, setError] = useState<unknown>(null);
+  useEffect(() => void api.faultTypes().then(setTypes, setError), []);
+  const typeOf = (name: string) => types.find(({ type }) => type === name);
+  const chosen = typeOf(values.type);
+  const request = chosen === undefined ? null : toRequest(values, chosen);
+  const field = (name: keyof FormValues, title: string, placeholder = '') => (
+    <label>
+      {title}
+      <input
+        type="text"
+        autocomplete="off"
+        spellcheck={false}
+        placeholder={placeholder}
+        value={values[name]}
+        onInput={(event) => onTyped({ ...values, [name]: event.currentTarget.value })}
+      />
+    </label>
+  );
+  const options = (needsScout: boolean) =>
+    types
+      .filter((each) => each.needsScout === needsScout)
+      .map(({ type }) => (
+        <option key={type} value={type}>
+          {type}
+        </option>
+      ));
+  return (
+    <ConfirmDialog
+      title="Inject a fault now?"
+      yes="Inject"
+      no="Cancel"
+      tone="danger solid"
+      command={request && shellJoin(...breakArgv(request))}
+      isPossible={request !== null}
+      onYes={() => request && onBreak(request)}
+      onClose={onClose}
+    >
+      <div class="values-form break-form">
+        <label class="wide-field">
+          Fault type
+          <select
+            value={values.type}
+            onChange={({ currentTarget: { value } }) => onTyped({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
+          >
+            <option value="">select a type</option>
+            <optgroup label="Endpoints and the swarm">{options(false)}</optgroup>
+            <optgroup label="Hosts with a scout">{options(true)}</optgroup>
+          </select>
+        </label>
+        {chosen !== undefined && (
+          <>
+            <span class="wide-field">{chosen.summary}</span>
+            <div class="wide-field">{field('options', 'Options, as in a scenario')}</div>
+            {!chosen.isMoment && field('for', 'Duration')}
+            {!chosen.isPlaced && field('where', 'Host labels', 'e.g. role=media')}
+            {!chosen.isPlaced && field('pick', 'Number of hosts', 'one, all, 2, 50%')}
+          </>
+        )}
+      </div>
+      {chosen !== undefined && request === null && <p class="bad">Write labels as role=media, zone=b</p>}
+      {error !== null && <ErrorNotice error={error} />}
+      <p class="dim">
+        The steady state is not checked first.{' '}
+        {chosen?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}
+      </p>
+    </ConfirmDialog>
+  );
+}

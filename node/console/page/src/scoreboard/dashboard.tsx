@@ -1,0 +1,56 @@
+// The sections of the live dashboard below the charts. After the run has ended, they appear in a collapsed section
+// below the report. Shard ownership is omitted for a run on one machine.
+
+import { useState } from 'preact/hooks';
+import type { EventRow, LiveState, NodeRow } from '../../../protocol.ts';
+import { LocationBreakdown } from './breakdown.tsx';
+import { EventList } from './event-list.tsx';
+import { NodeTable } from './node-table.tsx';
+import { GroupTable, Overview } from './overview.tsx';
+import { ShardMapCard } from './shard-map.tsx';
+import { formatClock } from '../state/text.ts';
+import { Thresholds } from '../report/thresholds.tsx';
+
+export const LoadSection = ({ live }: { live: LiveState }) => (
+  <div class="columns">
+    <GroupTable board={live.board} />
+    <Thresholds thresholds={live.thresholds} isForming={live.board.phase === 'forming'} />
+  </div>
+);
+
+export const NodesSection = ({ live, onLog }: { live: LiveState; onLog: (node: NodeRow) => void }) => (
+  <NodeTable nodes={live.nodes} hasShards={!live.isOneMachine} onLog={onLog} />
+);
+
+export const LocationsSection = ({ live, events }: { live: LiveState; events: readonly EventRow[] }) => (
+  <>
+    <LocationBreakdown live={live} />
+    {live.isOneMachine ? (
+      <EventList events={events} />
+    ) : (
+      <div class="columns plain">
+        <ShardMapCard live={live} />
+        <EventList events={events} />
+      </div>
+    )}
+  </>
+);
+
+/** The last live state of a finished run, rendered only when expanded. */
+export function LastLiveView(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
+  const { live, events, onLog } = props;
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details class="last-seen" onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>Last live view, at {formatClock(live.sinceT0Ms ?? live.board.elapsedMs)} into the run</summary>
+      {isOpen && (
+        <>
+          <Overview live={live} isOver />
+          <LoadSection live={live} />
+          <NodesSection live={live} onLog={onLog} />
+          <LocationsSection live={live} events={events} />
+        </>
+      )}
+    </details>
+  );
+}

@@ -1,0 +1,155 @@
+// The live fault table: past, active and pending faults, with the state of each host. Operators can inject a scenario
+// fault after a confirmation, and heal without one. Faults that could not be healed come first, with their cleanup
+// commands.
+
+import type { ComponentChildren } from 'preact';
+import { useState } from 'preact/hooks';
+import { formatDuration } from '../../../../base/duration.ts';
+import { shellJoin } from '../../../../base/shell-quote.ts';
+import type { FaultRow, LiveState } from '../../../protocol.ts';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from '../components/components.tsx';
+import { useRunCommands } from './run-controls.tsx';
+import { displayText, formatClock, NONE } from '../state/text.ts';
+
+const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
+  waiting: ['pending', 'calm'],
+  skipped: ['skipped', 'warn'],
+  cued: ['starting', 'accent'],
+  applied: ['active', 'bad'],
+  done: ['done', 'calm'],
+  healed: ['healed', 'good'],
+  refused: ['refused', 'warn'],
+  stuck: ['not healed', 'bad'],
+  unconfirmed: ['unconfirmed', 'warn'],
+};
+
+const isOpen = ({ hosts }: FaultRow): boolean => hosts.some(({ state }) => state === 'cued' || state === 'applied');
+const describeFault = ({ text, forMs }: FaultRow): string => (forMs === 0 ? text : `${text}, for ${formatDuration(forMs)}`);
+
+export function LiveFaults({ live, runId, canSteer }: { live: LiveState; runId: string; canSteer: boolean }) {
+  const { faults = [], board } = live;
+  const { done, error, isBusy, give } = useRunCommands(runId);
+  const [confirming, setConfirming] = useState<FaultRow | null>(null);
+  if (faults.length === 0) return null;
+  const actionOf = (fault: FaultRow) => {
+    const { name } = fault;
+    if (isOpen(fault))
+      return (
+        <button type="button" aria-label={`Heal ${displayText(name)}`} onClick={() => void give([{ order: 'heal', fault: name }])}>
+          Heal
+        </button>
+      );
+    if (fault.isByHand || (fault.round ?? 1) > 1) return null;
+    return (
+      <button
+        type="button"
+        aria-label={`Break ${displayText(name)}`}
+        disabled={isBusy || board.phase !== 'running'}
+        onClick={() => setConfirming(fault)}
+      >
+        Break…
+      </button>
+    );
+  };
+  const healAll = (
+    <button
+      type="button"
+      class={faults.some(isOpen) ? 'primary' : ''}
+      title="quilt-swarm heal"
+      onClick={() => void give([{ order: 'heal' }])}
+    >
+      Heal all
+    </button>
+  );
+  return (
+    <Card title="Faults" id="live-faults" class="faults" aside={canSteer && healAll}>
+      <Stuck faults={faults} />
+      <ul class="timetable" aria-label="Fault schedule">
+        {faults.map((fault) => (
+          <Row key={fault.id} fault={fault}>
+            {canSteer && actionOf(fault)}
+          </Row>
+        ))}
+      </ul>
+      <div aria-live="polite">
+        {done.map((command) => (
+          <CommandLine key={command} command={command} />
+        ))}
+      </div>
+      {error !== null && <ErrorNotice error={error} />}
+      {confirming !== null && (
+        <ConfirmDialog
+          title={`Inject ${displayText(confirming.name, 64)} now?`}
+          yes="Inject"
+          no="Cancel"
+          tone="danger solid"
+          command={shellJoin('quilt-swarm', 'break', confirming.name)}
+          onYes={() => void give([{ order: 'break', fault: confirming.name }])}
+          onClose={() => setConfirming(null)}
+        >
+          <p>
+            <UntrustedText text={`${describeFault(confirming)}, on ${confirming.where}.`} />
+          </p>
+          <p class="dim">The steady state is not checked first, and the fault schedule is unchanged.</p>
+        </ConfirmDialog>
+      )}
+    </Card>
+  );
+}
+
+function Stuck({ faults }: { faults: readonly FaultRow[] }) {
+  return faults.flatMap(({ id, name, hosts }) =>
+    hosts
+      .filter(({ state }) => state === 'stuck')
+      .map((host) => (
+        <div class="notice bad stuck" key={`${id} ${host.name}`}>
+          <UntrustedText text={`${name} on ${host.name}: ${host.text}`} max={400} />
+          {host.commands.length > 0 && <span>On that host, as root:</span>}
+          {host.commands.map((command) => (
+            <CommandLine key={command} command={command} />
+          ))}
+        </div>
+      )),
+  );
+}
+
+function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren }) {
+  const { name, atMs, state, isByHand, round, when, where, hosts, hostsLeftOut, isSteady, why } = fault;
+  const [word, tone] = STATES[state];
+  const occasion = isByHand ? 'manual' : round === null ? when : `${when}, round ${round}`;
+  // The state chip already covers hosts that have healed.
+  const unhealed = hosts.filter((host) => host.state !== 'healed');
+  const on =
+    hosts.length === 0 ? where : `${hosts.map((host) => host.name).join(', ')}${hostsLeftOut > 0 ? ` and ${hostsLeftOut} more` : ''}`;
+  return (
+    <li>
+      <time class="dim">{atMs === null ? NONE : formatClock(atMs)}</time>
+      <span>
+        <Chip tone={tone}>{word}</Chip>
+      </span>
+      <div class="what">
+        <span>
+          <strong>
+            <UntrustedText text={name} max={64} />
+          </strong>{' '}
+          <UntrustedText text={describeFault(fault)} />{' '}
+          <span class="dim">
+            <UntrustedText text={`· ${occasion}, on ${on}${isSteady === true ? ' · steady again' : ''}`} />
+          </span>
+        </span>
+        {why !== '' && (
+          <span class="warn">
+            <UntrustedText text={isSteady === false ? `did not recover: ${why}` : why} />
+          </span>
+        )}
+        {unhealed.map((host) => (
+          <span key={host.name} class={host.state === 'refused' ? 'warn' : 'dim'}>
+            <UntrustedText text={`${host.name}: ${host.text}`} />
+          </span>
+        ))}
+      </div>
+      {children}
+    </li>
+  );
+}

@@ -1,0 +1,39 @@
+// The notice that appears when two runs are active. The console follows the newest run in its folder, and the notice
+// keeps users from confusing the two. Operators can switch between the runs; all users are notified of a switch.
+
+import { useState } from 'preact/hooks';
+import type { WatchRequest } from '../../../protocol.ts';
+import { api } from '../state/api.ts';
+import { leaveRun, type PageModel } from '../state/model.ts';
+import { ErrorNotice, UntrustedText } from '../components/components.tsx';
+
+export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'started' | 'replacedRun' | 'session'>) {
+  const [error, setError] = useState<unknown>(null);
+  const beside = session?.canStart === true ? started?.beside : undefined;
+  if (beside === undefined && replacedRun === null) return null;
+  const watch = (run: WatchRequest['run']): void => {
+    setError(null);
+    api.watch(run).then(leaveRun, setError);
+  };
+  return (
+    <div class="notice warn other-run" role="alert">
+      {beside === undefined ? (
+        <p>
+          The page switched to another run. It previously showed <UntrustedText text={replacedRun?.scenario ?? ''} max={60} />, run{' '}
+          <UntrustedText text={replacedRun?.runId ?? ''} max={24} />.
+        </p>
+      ) : (
+        <p>
+          {beside.isOwn
+            ? 'This run was started elsewhere in the same folder. The run that this console started is still active:'
+            : 'A newer run is active, started elsewhere in the same folder:'}{' '}
+          <UntrustedText text={beside.run} max={60} />{' '}
+          <button type="button" onClick={() => watch(beside.isOwn ? 'own' : 'newest')}>
+            Show it
+          </button>
+        </p>
+      )}
+      {error !== null && <ErrorNotice error={error} />}
+    </div>
+  );
+}

@@ -1,0 +1,108 @@
+// The Scoreboard tab, which shows the watched run. After the run has ended it shows the report, with the last live view
+// collapsed below.
+
+import { useState } from 'preact/hooks';
+import type { NodeRow } from '../../../protocol.ts';
+import { LastLiveView, LoadSection, LocationsSection, NodesSection } from './dashboard.tsx';
+import { chartRun, watchedRun } from '../state/charted-run.ts';
+import { Charts } from '../charts/charts.tsx';
+import { EndNote } from './end-note.tsx';
+import { EndedRun } from '../report/ended-run.tsx';
+import { LiveFaults } from './faults.tsx';
+import { LogView } from './log-view.tsx';
+import { type PageModel, useModel } from '../state/model.ts';
+import { OtherRun } from './other-run.tsx';
+import { Alerts, Overview } from './overview.tsx';
+import { ReportDownload } from '../report/report-download.tsx';
+import { RequestsNow } from '../report/requests.tsx';
+import { type RunStatus, runStatusOf } from '../state/run-status.ts';
+import { StartedCard } from './started-card.tsx';
+import { RunControls } from './run-controls.tsx';
+import { displayText } from '../state/text.ts';
+import { ReadOnlyNote } from './read-only-note.tsx';
+
+const emptyTitles: Partial<Readonly<Record<RunStatus, string>>> = {
+  connecting: 'Connecting',
+  lost: 'Connecting',
+  forming: 'The run is forming',
+};
+
+/** Shown while there is no data about any run. */
+function Empty(model: PageModel) {
+  const { connection, session } = model;
+  const next = session?.canStart ? 'Start a scenario in Catapult to see it live here.' : 'Waiting for the swarm.';
+  return (
+    <div class="empty">
+      <h2>{emptyTitles[runStatusOf(model)] ?? 'No run to watch yet'}</h2>
+      <p class="dim">{connection.is === 'away' ? displayText(connection.message) : next}</p>
+    </div>
+  );
+}
+
+export function Scoreboard() {
+  const model = useModel();
+  const { live, events, report, session, started, replacedRun } = model;
+  const [logOf, setLogOf] = useState<NodeRow | null>(null);
+  const [isStopAsked, askStop] = useState(false);
+  // Before the process has a run, and after its report, no other part of the page offers a way to stop it.
+  const canStop = session?.canStart === true && started?.isOfOthers !== true && (live === null || live.runId === null || report !== null);
+  // Keep the card while its stop dialog is open, even if the run starts in the meantime.
+  const isWanted = report === null && (live === null || live.runId === null || isStopAsked);
+  const showsStartedCard = started !== null && (started.said.length > 0 || started.hasFailed || isWanted);
+  const status = runStatusOf(model);
+  const isOver = status === 'over';
+  const notices = (
+    <>
+      <OtherRun started={started} replacedRun={replacedRun} session={session} />
+      {showsStartedCard && (
+        <StartedCard started={started} isForming={status === 'forming'} canStop={canStop} isStopAsked={isStopAsked} onStopAsked={askStop} />
+      )}
+    </>
+  );
+  // The key keeps the log panel and its lines when the run ends and the layout changes.
+  const log = logOf !== null && <LogView key="log" node={logOf} isOver={isOver} onClose={() => setLogOf(null)} />;
+  chartRun(watchedRun);
+  if (report !== null) {
+    return (
+      <>
+        {notices}
+        <EndNote {...model} />
+        {log}
+        <EndedRun
+          summary={report}
+          run={watchedRun}
+          download={model.connection.is !== 'lost' && <ReportDownload key={report.run.runId} id={null} runId={report.run.runId} />}
+        />
+        {live !== null && <LastLiveView live={live} events={events} onLog={setLogOf} />}
+      </>
+    );
+  }
+  if (live === null) {
+    return (
+      <>
+        {notices}
+        <Empty {...model} />
+      </>
+    );
+  }
+  return (
+    <>
+      {notices}
+      {isOver && <EndNote {...model} />}
+      <Overview live={live} isOver={isOver} />
+      <Alerts board={live.board} />
+      <RequestsNow requests={live.board.requests} />
+      {/* The key resets the controls when the run changes, which closes any open confirmation. */}
+      {session?.canSteer === true && !isOver && live.runId !== null && <RunControls key={live.runId} live={live} runId={live.runId} />}
+      {session !== null && session.watchesBecause !== null && !isOver && <ReadOnlyNote because={session.watchesBecause} />}
+      {live.runId !== null && (
+        <LiveFaults key={`faults ${live.runId}`} live={live} runId={live.runId} canSteer={session?.canSteer === true && !isOver} />
+      )}
+      <LoadSection live={live} />
+      {live.board.phase !== 'forming' && <Charts thresholds={live.thresholds} />}
+      <NodesSection live={live} onLog={setLogOf} />
+      {log}
+      <LocationsSection live={live} events={events} />
+    </>
+  );
+}

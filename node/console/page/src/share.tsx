@@ -1,0 +1,64 @@
+// The dialog that creates a read-only link on demand and shows the equivalent command.
+
+import { useState } from 'preact/hooks';
+import type { ShareView } from '../../protocol.ts';
+import { api } from './state/api.ts';
+import { ConfirmDialog } from './components/confirm-dialog.tsx';
+import { after } from './state/browser.ts';
+import { ErrorNotice } from './components/components.tsx';
+
+export function ShareButton() {
+  const [made, setMade] = useState<ShareView | null>(null);
+  const [error, setError] = useState<unknown>(null);
+  const [isOpen, setOpen] = useState(false);
+  const open = (): void => {
+    setMade(null);
+    setError(null);
+    setOpen(true);
+    api.share().then(setMade, setError);
+  };
+  return (
+    <>
+      <button type="button" class="share" aria-label="Share, read only" title="Create a read-only link" onClick={open}>
+        Share
+      </button>
+      {isOpen && (
+        <ConfirmDialog
+          title="Read-only link"
+          yes="Copy the link"
+          no="Close"
+          tone="primary"
+          command={made?.command ?? null}
+          isPossible={made !== null}
+          onYes={() => made !== null && void navigator.clipboard.writeText(made.link)}
+          onClose={() => setOpen(false)}
+        >
+          <p>Anyone with this link can view runs, plans and reports, but cannot change anything. It can be used repeatedly for one week.</p>
+          {error !== null && <ErrorNotice error={error} />}
+          {made !== null && <LinkField link={made.link} />}
+          <p class="dim">In a terminal:</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}
+
+/** Lets the user copy the link manually if the browser denies clipboard access. */
+function LinkField({ link }: { link: string }) {
+  return (
+    <p>
+      <input
+        type="text"
+        class="link-field"
+        readOnly
+        value={link}
+        aria-label="Link"
+        onFocus={(event) => event.currentTarget.select()}
+        ref={(field) => {
+          // Defer, because the dialog takes the focus when it opens in the same tick.
+          if (field !== null) after(0, () => field.focus());
+        }}
+      />
+    </p>
+  );
+}

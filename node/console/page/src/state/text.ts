@@ -1,0 +1,90 @@
+// Formats numbers and untrusted text for the page. The number formats are those of node/stats/units.ts. Control
+// characters and bidirectional overrides are made visible, so that a name cannot reverse the text next to it. Nothing
+// here produces markup.
+
+import type { MetricUnit } from '../../../../stats/stats-types.ts';
+import * as units from '../../../../stats/units.ts';
+
+export const NONE = '–';
+
+/** Live values can be missing or not finite. */
+const orNone =
+  <Rest extends unknown[]>(format: (value: number, ...rest: Rest) => string) =>
+  (value: number | null | undefined, ...rest: Rest): string =>
+    value === null || value === undefined || !Number.isFinite(value) ? NONE : format(value, ...rest);
+
+export const formatCount = orNone(units.formatCompact);
+export const formatMs = orNone(units.formatMs);
+export const formatClock = orNone(units.formatOffset);
+export const formatShare = orNone(units.formatPercent);
+export const formatUsd = orNone(units.formatUsd);
+export const formatBytes = orNone(units.formatBytes);
+
+/** Formats a value in the unit that its metric declares. */
+export const formatUnit = orNone((value, unit: MetricUnit) =>
+  unit === 'count' ? units.formatCompact(value) : units.formatValue(value, unit),
+);
+
+/**
+ * Matches invisible characters, bidirectional controls, line separators and lone surrogates, which are shown as code
+ * points. The emoji variation selector is excluded.
+ */
+const invisible = /(?!\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Surrogate}\u2028-\u202e\u2066-\u2069\u061c\ufff9-\ufffb\u2800\u00ad]/gu;
+const control = /[\u0000-\u001f\u007f-\u009f]/g;
+/** Matches more combining marks on one letter than any script uses. They would overlap the lines above. */
+const stackedMarks = /(\p{Mark}{4})(\p{Mark}+)/gu;
+
+/** Default length limit, so that a name of a megabyte cannot fill the page. */
+export const DISPLAY_LENGTH_MAX = 300;
+
+/** Makes untrusted text safe to display: ESC becomes ␛, a newline ␊, and so on. Text beyond `max` characters is replaced by its length. */
+export function displayText(text: string, max = DISPLAY_LENGTH_MAX): string {
+  const short = truncateText(text, max);
+  const visible = (short ?? text)
+    .replace(control, (one) => {
+      const code = one.charCodeAt(0);
+      return code < 0x20 ? String.fromCharCode(0x2400 + code) : code === 0x7f ? '␡' : `⟨${code.toString(16)}⟩`;
+    })
+    .replace(invisible, (one) => `⟨${(one.codePointAt(0) ?? 0).toString(16)}⟩`)
+    .replace(stackedMarks, (_all, marks: string, more: string) => `${marks}⟨${[...more].length} marks⟩`);
+  return short === null ? visible : `${visible}… (${text.length - short.length} more)`;
+}
+
+/** Truncates text to at most `max` characters without splitting a code point. Returns null if the text fits. */
+export function truncateText(text: string, max: number): string | null {
+  if (text.length <= max) return null;
+  const end = /[\ud800-\udbff]/.test(text[max - 1] ?? '') ? max - 1 : max;
+  return text.slice(0, end);
+}
+
+/** Length at which a name in a table is truncated, unless more is needed to distinguish it. This is a few lines on a phone. */
+const NAME_LENGTH = 80;
+/** Number of characters shown after the first difference between two names, so that the difference is noticeable. */
+const DIFFERENCE_SHOWN = 12;
+
+/** Returns the length to which names can be truncated while all rows stay distinguishable. */
+export function nameLengthOf(rows: readonly { readonly name: string }[]): number {
+  const sorted = [...new Set(rows.map(({ name }) => name))].sort();
+  const needed = sorted.map((name, index) => {
+    const before = sorted[index - 1] ?? '';
+    let same = 0;
+    while (same < name.length && name[same] === before[same]) same += 1;
+    return same < NAME_LENGTH ? 0 : same + DIFFERENCE_SHOWN;
+  });
+  return Math.min(DISPLAY_LENGTH_MAX, Math.max(NAME_LENGTH, ...needed));
+}
+
+const LONG_WORD = /\S{13}/;
+const SEGMENT = /.{1,20}/gsu;
+
+/**
+ * Splits text at the positions where a line may break: after the punctuation in long names, and inside long words
+ * without any. A table cell is then at least as wide as a segment, instead of a single letter.
+ */
+export function breakableSegments(text: string): readonly string[] {
+  if (!LONG_WORD.test(text)) return [text];
+  return text.split(/(?<=\s)(?=\S{13})|(?<=\S{13}\s)/).flatMap((part) => {
+    if (!LONG_WORD.test(part)) return [part];
+    return part.split(/(?<=[_./:,;=&?}])(?=[^\s_./:,;=&?}])/).flatMap((name) => name.match(SEGMENT) ?? []);
+  });
+}

@@ -1,0 +1,76 @@
+// Tracks the connected pages and broadcasts to them. A new or lagging page receives all known data; the others receive
+// only updates.
+
+import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
+import type { LiveMessage } from '../protocol.ts';
+import type { EventFeed, Watcher } from './event-feed.ts';
+import type { RunCache } from './run-cache.ts';
+
+export interface Broadcaster {
+  readonly size: () => number;
+  /** Returns a function that removes the watcher. */
+  add(watcher: Watcher): () => void;
+  broadcast(message: LiveMessage): void;
+  /** Sends a serialized message to operators only. */
+  sendToOperators(text: string): void;
+  /** Broadcasts a timeline part that was just merged. `isWhole` means that it is the full timeline. */
+  broadcastTimeline(part: LiveTimeline, isWhole: boolean): void;
+  /** Broadcasts new events, with times relative to `t0SwarmMs`. */
+  broadcastEvents(t0SwarmMs: number): void;
+  /** Marks all watchers as needing the full timeline again. */
+  reset(): void;
+}
+
+const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
+  JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
+
+/** `away` returns the message for an unreachable swarm, or null if the swarm responds. */
+export function createBroadcaster(known: RunCache, events: EventFeed, away: () => LiveMessage | null): Broadcaster {
+  /** A watcher is 'whole' until it has received the full timeline. */
+  const watchers = new Map<Watcher, 'whole' | 'new'>();
+
+  const sendFullTimeline = (watcher: Watcher, text: string | null): void => {
+    if (text !== null && watcher.send(text)) watchers.set(watcher, 'new');
+  };
+
+  return {
+    size: () => watchers.size,
+    add(watcher) {
+      watchers.set(watcher, 'whole');
+      const send = (message: LiveMessage): boolean => watcher.send(JSON.stringify(message));
+      const { state, timeline } = known;
+      const report = known.reportMessage();
+      if (state !== null) send({ type: 'state', state });
+      sendFullTimeline(watcher, timeline === null ? null : timelineText(timeline, true));
+      events.sendAll(watcher);
+      if (report !== null) send(report);
+      const silence = away();
+      if (silence !== null) send(silence);
+      return () => void watchers.delete(watcher);
+    },
+    broadcast(message) {
+      const text = JSON.stringify(message);
+      for (const watcher of watchers.keys()) watcher.send(text);
+    },
+    sendToOperators(text) {
+      for (const watcher of watchers.keys()) if (watcher.isOperator) watcher.send(text);
+    },
+    broadcastTimeline(part, isWhole) {
+      if (watchers.size === 0) return;
+      const partText = timelineText(part, isWhole);
+      let wholeText = isWhole ? partText : null;
+      for (const [watcher, needs] of watchers) {
+        if (needs === 'new') {
+          if (!watcher.send(partText)) watchers.set(watcher, 'whole');
+        } else {
+          wholeText ??= timelineText(known.timeline ?? part, true);
+          sendFullTimeline(watcher, wholeText);
+        }
+      }
+    },
+    broadcastEvents: (t0SwarmMs) => events.send(t0SwarmMs, watchers),
+    reset() {
+      for (const watcher of watchers.keys()) watchers.set(watcher, 'whole');
+    },
+  };
+}

@@ -1,0 +1,201 @@
+// The Catapult backend: plans and starts the scenarios in the console's folder. Scenarios are only parsed here; each
+// run is a separate `quilt-swarm run` or `launch` process (run-process.ts) that outlives the console. A launch that
+// costs money starts only if the user has accepted its cost. See scenario-folder.ts for the files and run-list.ts for
+// stored runs.
+
+import { realpathSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import { openExtras } from '../../app/options/extras.ts';
+import { readScenario } from '../../app/plan/read-scenario.ts';
+import { argsBeyondForm, rerunArgs, type StartRecord } from '../../app/report/start-record.ts';
+import { makePlan } from '../../plan/plan.ts';
+import { writeTotal } from '../../scenario/total.ts';
+import { NODES_MAX } from '../limits.ts';
+import type {
+  ActionResponse,
+  CloudRow,
+  InstancesPlan,
+  InstancesRequest,
+  OkResponse,
+  PlanView,
+  ProblemView,
+  RerunView,
+  StartedProcessView,
+  StartRequest,
+  TotalLoadRequest,
+  WatchRequest,
+} from '../protocol.ts';
+import { checkAcceptedCost, cloudRows, type ExtraLaunchOptions, launchArgs, planArgs, planOnInstances } from './launches.ts';
+import { createNewFiles, type NewFiles } from './new-files.ts';
+import { buildPlanView } from './plan-view.ts';
+import { problemView } from './problem-view.ts';
+import { createRunList, type RunList } from './run-list.ts';
+import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
+import { createRunProcess } from './run-process.ts';
+import { parseTotalLoadArgs, totalLoadArgs, totalOf } from './total.ts';
+
+const variableArgs = (variables: Readonly<Record<string, string>>): string[] =>
+  Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+
+export interface PlanInput {
+  readonly path: string;
+  readonly text: string;
+  readonly variables: Readonly<Record<string, string>>;
+  readonly nodes: number;
+  readonly machines: InstancesRequest | undefined;
+  readonly total?: TotalLoadRequest | undefined;
+}
+
+export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs' | 'folder' | 'summary' | 'timeline'> {
+  plan(input: PlanInput): Promise<PlanView>;
+  clouds(): Promise<readonly CloudRow[]>;
+  start(request: StartRequest): Promise<Result<ActionResponse>>;
+  /** Returns the arguments with which a stored run was started. */
+  rerunInfo(id: string): Promise<Result<RerunView>>;
+  /** Repeats a stored run. */
+  rerun(id: string, agreedUsd: number | undefined): Promise<Result<ActionResponse>>;
+  /** Returns the process state of the watched run, or null if it adds nothing to the swarm's state or report. */
+  started(): StartedProcessView | null;
+  /** Returns the process that this console started last, even if a newer run exists, or null if there is none. */
+  startedHere(): StartedProcessView | null;
+  /** Returns the folder of the watched run, or null if it does not exist yet. */
+  runFolder(): string | null;
+  /** Selects which of two concurrent runs is watched. */
+  watch(run: WatchRequest['run']): Result<OkResponse>;
+  isRunning(): boolean;
+  /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
+  interrupt(): ActionResponse | null;
+}
+
+const BUSY: Problem = { code: 'QUILT_CONSOLE_BUSY', message: 'a run started by this console is still in progress', hint: 'stop it first' };
+const NO_OWN_RUN: Problem = {
+  code: 'QUILT_NO_RUN',
+  message: 'this console has not started a run',
+  hint: 'GET /api/v1/run returns the run as soon as there is one',
+};
+const NO_MACHINES: InstancesPlan = { on: [], cost: null, problems: [] };
+
+const startArgs = ({ path, variables, nodes, machines, total }: StartRequest): readonly string[] =>
+  machines === undefined
+    ? ['run', path, '-n', String(nodes), ...totalLoadArgs(total), ...variableArgs(variables)]
+    : ['launch', path, ...launchArgs(machines), ...totalLoadArgs(total), ...variableArgs(variables)];
+
+function requestOf(record: StartRecord): StartRequest {
+  const { scenario, variables, nodes, verb, on, mix, spotSharePercent, host, maxCostUsd } = record;
+  const total = parseTotalLoadArgs(record.words);
+  return {
+    path: scenario,
+    variables,
+    nodes: verb === 'run' ? Math.min(nodes, NODES_MAX) : 2,
+    ...(verb === 'launch' ? { machines: { on, mix, spotSharePercent, host, maxCostUsd } } : {}),
+    ...(total === undefined ? {} : { total }),
+  };
+}
+
+/** Removes the position of a problem in the lines that the `total` override appended, because the editor does not show them. */
+const dropPositionBeyond = (text: string) => {
+  const lines = text.replace(/\n+$/, '').split('\n').length;
+  return (problem: ProblemView): ProblemView => ((problem.line ?? 0) > lines ? { ...problem, line: null, column: null } : problem);
+};
+
+export function createCatapult(folder: string): Catapult {
+  const root = realpathSync(folder);
+  const files = createScenarioFolder(root);
+  const { started: startOf, ...storedRuns } = createRunList(root);
+  const run = createRunProcess(root);
+  const { inside } = files;
+
+  /** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
+  const preflight = async (
+    { path, version, variables, machines, total }: StartRequest,
+    beyond?: ExtraLaunchOptions,
+  ): Promise<Result<InstancesPlan>> => {
+    const source = files.source(path, version);
+    if (!source.ok) return source;
+    const extras = await openExtras(beyond?.with ?? []);
+    if (!extras.ok) return extras;
+    const init = { ...source.value, text: writeTotal(source.value.text, totalOf(total)), file: path, variables };
+    const read = await readScenario({ ...init, extrasFolder: extras.value.folder }).finally(extras.value.close);
+    if (!read.ok) return read;
+    if (machines === undefined) return ok(NO_MACHINES);
+    const { scenario } = read.value;
+    return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
+  };
+
+  /** `all` is the command name followed by its arguments. */
+  const begin = async (request: StartRequest, all: readonly string[], beyond?: ExtraLaunchOptions): Promise<Result<ActionResponse>> => {
+    if (run.isRunning()) return fail(BUSY);
+    const checked = await preflight(request, beyond);
+    if (!checked.ok) return checked;
+    const { problems, cost } = checked.value;
+    if (problems.length > 0)
+      return fail(...problems.map(({ code, message, hint }) => ({ code: code as Problem['code'], message, hint: hint ?? '' })));
+    const refused = cost === null ? null : checkAcceptedCost(cost, request.agreedUsd);
+    if (refused !== null) return fail(refused);
+    // Another request may have started a run in the meantime.
+    if (run.isRunning()) return fail(BUSY);
+    const [verb = 'run', ...rest] = all;
+    const agreed = verb === 'launch' ? ['--yes'] : [];
+    const command = shellJoin('quilt-swarm', ...all, ...agreed);
+    run.start(verb === 'launch' ? 'launch' : 'run', [...rest, ...agreed, '--quiet'], command);
+    return ok({ command });
+  };
+
+  return {
+    ...files,
+    ...createNewFiles(root, files),
+    ...storedRuns,
+    clouds: cloudRows,
+    started: run.watched,
+    startedHere: run.view,
+    runFolder: run.runFolder,
+    isRunning: run.isRunning,
+    watch: (which) => (run.watch(which) ? ok({ ok: true }) : fail(NO_OWN_RUN)),
+    async plan({ path, text: written, variables, nodes, machines, total }) {
+      const where = machines === undefined ? ['-n', String(nodes)] : planArgs(machines);
+      const command = shellJoin('quilt-swarm', 'plan', path, ...where, ...totalLoadArgs(total), ...variableArgs(variables));
+      const start = shellJoin('quilt-swarm', ...startArgs({ path, variables, nodes, machines, total }));
+      const text = writeTotal(written, totalOf(total));
+      const real = inside(path) ?? join(root, 'scenario.yaml');
+      const read = await readScenario({ text, file: path, folder: dirname(real), variables });
+      if (!read.ok) return { ok: false, problems: read.problems.map(problemView).map(dropPositionBeyond(written)), command };
+      return buildPlanView({ scenario: read.value.scenario, text, nodes, machines, command, start });
+    },
+    start(request) {
+      const real = inside(request.path);
+      const path = real === null ? request.path : relative(root, real);
+      return begin({ ...request, path }, startArgs({ ...request, path }));
+    },
+    async rerunInfo(id) {
+      const kept = startOf(id);
+      if (!kept.ok) return kept;
+      const { record, text } = kept.value;
+      const real = inside(record.scenario);
+      const request = { ...requestOf(record), path: real === null ? record.scenario : relative(root, real) };
+      const now = files.read(request.path);
+      const checked = await preflight(request, record);
+      const problems = checked.ok ? checked.value.problems : checked.problems.map(problemView);
+      return ok({
+        command: shellJoin('quilt-swarm', ...rerunArgs(record)),
+        request,
+        more: argsBeyondForm(record),
+        problems,
+        isChanged: !now.ok || (text !== null && now.value !== text),
+        cost: checked.ok ? checked.value.cost : null,
+      });
+    },
+    async rerun(id, agreedUsd) {
+      const kept = startOf(id);
+      if (!kept.ok) return kept;
+      const { record } = kept.value;
+      const request = requestOf(record);
+      return begin(agreedUsd === undefined ? request : { ...request, agreedUsd }, rerunArgs(record), record);
+    },
+    interrupt() {
+      const pid = run.interrupt();
+      return pid === null ? null : { command: shellJoin('kill', '-INT', String(pid)) };
+    },
+  };
+}

@@ -1,0 +1,78 @@
+// Merges the events of the watched run into one ordered list without duplicates. Status responses carry the newest
+// notes, timelines carry older ones, and each new coordinator has its own list. The oldest events are dropped at the
+// limit.
+
+import type { EventNote } from '../../runtime/event-notes.ts';
+import { EVENTS_MAX } from '../limits.ts';
+import type { EventRow } from '../protocol.ts';
+
+export interface EventLog {
+  /** Adds a node's notes, ignoring duplicates. */
+  add(node: string, notes: readonly EventNote[]): void;
+  /** Returns the rows from index `from`, oldest first, with times relative to `t0SwarmMs`. */
+  rows(t0SwarmMs: number, from?: number): EventRow[];
+  /** Number of notes so far, including dropped ones. */
+  readonly count: number;
+  /** Changes when older notes are inserted, so that the rows already sent are no longer a prefix of the list. */
+  readonly version: number;
+  clear(): void;
+}
+
+/** Notes with the same text within this time are duplicates from different nodes. */
+const DUPLICATE_WINDOW_MS = 5000;
+
+export function createEventLog(): EventLog {
+  let notes: EventNote[] = [];
+  let dropped = 0;
+  let version = 0;
+  let source = '';
+  const seen = new Set<number>();
+  /** After a change of the source node, older notes than this are ignored. */
+  let sinceSwarmMs = Number.NEGATIVE_INFINITY;
+
+  const isDuplicate = ({ text, atSwarmMs }: EventNote): boolean =>
+    notes.some((note) => note.text === text && Math.abs(note.atSwarmMs - atSwarmMs) < DUPLICATE_WINDOW_MS);
+
+  const add = (fresh: readonly EventNote[]): void => {
+    const isInOrder = (notes.at(-1)?.number ?? 0) < (fresh[0]?.number ?? 0);
+    if (!isInOrder) version += 1;
+    notes = [...notes, ...fresh];
+    if (!isInOrder) notes.sort((left, right) => left.atSwarmMs - right.atSwarmMs);
+    const over = Math.max(0, notes.length - EVENTS_MAX);
+    if (over > 0) notes = notes.slice(over);
+    dropped += over;
+  };
+
+  return {
+    get count() {
+      return dropped + notes.length;
+    },
+    get version() {
+      return version;
+    },
+    add(node, received) {
+      if (node !== source) {
+        source = node;
+        seen.clear();
+        sinceSwarmMs = (notes.at(-1)?.atSwarmMs ?? Number.NEGATIVE_INFINITY) - DUPLICATE_WINDOW_MS;
+      }
+      const fresh = received.filter((note) => !seen.has(note.number) && note.atSwarmMs > sinceSwarmMs);
+      for (const { number } of received) seen.add(number);
+      const unique = Number.isFinite(sinceSwarmMs) ? fresh.filter((note) => !isDuplicate(note)) : fresh;
+      if (unique.length > 0) add(unique);
+    },
+    rows: (t0SwarmMs, from = 0) =>
+      notes.slice(Math.max(0, from - dropped)).map(({ atSwarmMs, level, text, kind, spans }) => ({
+        atMs: Math.round(atSwarmMs - t0SwarmMs),
+        level,
+        text,
+        kind,
+        ...(spans === undefined ? {} : { spans }),
+      })),
+    clear() {
+      [notes, dropped, source, sinceSwarmMs] = [[], 0, '', Number.NEGATIVE_INFINITY];
+      seen.clear();
+      version += 1;
+    },
+  };
+}

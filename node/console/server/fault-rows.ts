@@ -1,0 +1,41 @@
+// Converts fault injections and fault types to API rows, with times relative to T0 and the same texts as in the terminal.
+
+import { exampleText } from '../../app/faults/fault-commands.ts';
+import { byUrgency, hostResultText, stateOfInjection } from '../../app/faults/injection-view.ts';
+import type { FaultType } from '../../faults/fault.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { FaultRow, FaultTypeRow } from '../protocol.ts';
+
+/** Maximum number of hosts per fault, to keep the once-per-second state small. */
+const HOSTS_MAX = 12;
+
+export function faultRowOf(play: Injection, t0SwarmMs: number): FaultRow {
+  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = play;
+  const hosts = byUrgency(play.hosts).slice(0, HOSTS_MAX);
+  return {
+    id,
+    name,
+    type,
+    text,
+    isByHand,
+    round,
+    when: play.when ?? '',
+    where: play.where ?? '',
+    atMs: dueSwarmMs === null ? null : dueSwarmMs - t0SwarmMs,
+    forMs,
+    state: stateOfInjection(play),
+    isSteady: settled?.isSteady ?? null,
+    why: skipped?.why ?? settled?.why ?? '',
+    hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: hostResultText(host, forMs === 0), commands: host.commands })),
+    hostsLeftOut: play.hosts.length - hosts.length,
+  };
+}
+
+export const typeRowOf = (type: FaultType): FaultTypeRow => ({
+  type: type.type,
+  summary: type.summary,
+  example: exampleText(type),
+  isMoment: type.isInstantaneous?.(type.options.parse(type.example)) === true,
+  isPlaced: type.actor === 'coordinator' || (type.actor === 'scout' && type.where !== undefined),
+  needsScout: type.actor === 'scout',
+});

@@ -1,0 +1,145 @@
+// Cloud launch support for Catapult: the list of providers, the arguments of `launch`, and the cost and problems of a
+// launch as `plan --on` and `launch` compute them. Nothing here provisions instances. Credentials are checked at most
+// twice a minute.
+
+import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
+import { checkCostLimit } from '../../../bootstrap/prices.ts';
+import { monotonicNowMs } from '../../adapters/clock.ts';
+import type { Problem } from '../../base/errors.ts';
+import { openClouds } from '../../app/launch/clouds.ts';
+import { costLines, costOfLaunch, type LaunchCost, type LaunchedPlan } from '../../app/launch/cost.ts';
+import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
+import { NO_HOST } from '../../app/launch/requests.ts';
+import { formatOnFlags, type InstanceFlags } from '../../app/launch/instance-mix.ts';
+import { type PlacedPlan, placeOnInstances } from '../../app/plan/placed-plan.ts';
+import { currentPrices } from '../../app/launch/price-tables.ts';
+import { cloudFiles, loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import type { CloudRow, CostView, InstancesPlan, InstancesRequest, ProviderCost } from '../protocol.ts';
+import { problemView } from './problem-view.ts';
+
+/** How long a credentials check is cached. */
+const CACHE_MS = 30_000;
+const NAMES_MAX = 64;
+
+/** Cached, because looking for credentials may wait for a metadata server to time out. */
+const opened = new Map<string, { readonly untilMs: number; readonly problems: Promise<readonly Problem[]> }>();
+
+function problemsOfCloud(name: string): Promise<readonly Problem[]> {
+  const known = opened.get(name);
+  if (known !== undefined && known.untilMs > monotonicNowMs()) return known.problems;
+  const problems = openClouds([name]).then((clouds) => (clouds.ok ? [] : clouds.problems));
+  // Limit the cache, because the names are user input.
+  if (opened.size >= NAMES_MAX) opened.clear();
+  opened.set(name, { untilMs: monotonicNowMs() + CACHE_MS, problems });
+  return problems;
+}
+
+export async function cloudRows(): Promise<readonly CloudRow[]> {
+  const names = Object.keys(await cloudFiles()).sort(
+    (left, right) => Number(right === 'local') - Number(left === 'local') || (left < right ? -1 : 1),
+  );
+  return Promise.all(
+    names.map(async (name): Promise<CloudRow> => {
+      const [type, [problem]] = [await loadCloudType(name), await problemsOfCloud(name)];
+      const table = currentPrices().get(name);
+      const regions = (table?.regions ?? []).map(({ region }) => ({
+        region,
+        machineTypes: (table?.machines ?? [])
+          .filter((machine) => machine.region === region && !machine.isNamedOnly)
+          .map(({ machineType }) => machineType),
+      }));
+      return {
+        name,
+        regions,
+        problem: problem === undefined ? null : problemView(problem),
+        summary: type.ok ? type.value.summary : '',
+        hasSpot: type.ok && type.value.markets.includes('spot'),
+      };
+    }),
+  );
+}
+
+/** Launch options that the form has no field for, but that affect the plan or its cost. */
+export interface ExtraLaunchOptions {
+  readonly with: readonly string[];
+  readonly machinesMax: number;
+  readonly seedOn: readonly string[];
+  readonly reserveAddresses: boolean;
+  /** The command line, for flags that the start record has no field for. */
+  readonly words: readonly string[];
+}
+const NO_EXTRA_OPTIONS: ExtraLaunchOptions = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
+
+function committeeIn(words: readonly string[]): number | undefined {
+  const size = /(?:^|\n)--committee[=\n](\d)(?:\n|$)/.exec(words.join('\n'))?.[1];
+  return size === undefined ? undefined : Number(size);
+}
+
+const flagsOf = (
+  { on, mix, spotSharePercent, host }: InstancesRequest,
+  { machinesMax, reserveAddresses, seedOn, words }: ExtraLaunchOptions,
+): InstanceFlags & LayoutFlags => ({
+  committee: committeeIn(words),
+  seedOn,
+  host: host ?? undefined,
+  on,
+  mix,
+  spotShare: spotSharePercent,
+  machinesMax,
+  reserveAddresses,
+});
+
+/** Returns the arguments that `plan` and `launch` share. */
+export function planArgs({ on, mix, spotSharePercent }: InstancesRequest): readonly string[] {
+  const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
+  return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((place) => ['--mix', place]), ...share];
+}
+
+export const launchArgs = (machines: InstancesRequest): readonly string[] => [
+  ...planArgs(machines),
+  ...(machines.host === null ? [] : ['--host', machines.host]),
+  ...(machines.maxCostUsd === null ? [] : ['--max-cost', String(machines.maxCostUsd)]),
+];
+
+export function costView(cost: LaunchCost): CostView {
+  const { estimate, usdPerHour, runMs } = cost;
+  const vendors = [...Map.groupBy(estimate.lines, ({ cloud }) => cloud)].map(([cloud, lines]): ProviderCost => {
+    const sum = (of: (line: (typeof lines)[number]) => number): number => lines.reduce((total, line) => total + of(line), 0);
+    const parts = { machinesUsd: sum((line) => line.machinesUsd + line.disksUsd), addressesUsd: sum((line) => line.addressesUsd) };
+    const trafficUsd = sum((line) => line.egressUsd);
+    const totalUsd = parts.machinesUsd + parts.addressesUsd + trafficUsd;
+    return { cloud, machines: sum(({ count }) => count), ...parts, trafficUsd, totalUsd };
+  });
+  const { totalUsd, worstUsd, missing, notes } = estimate;
+  return { vendors, totalUsd, worstUsd, usdPerHour, runMs, missing, notes, lines: costLines(cost) };
+}
+
+export interface InstancePlan {
+  readonly placed: PlacedPlan | null;
+  readonly machines: InstancesPlan;
+}
+
+/** Places the load on the instances, and returns the cost and all problems that `launch` detects before it contacts a provider. */
+export async function planOnInstances(planned: LaunchedPlan, machines: InstancesRequest, extra = NO_EXTRA_OPTIONS): Promise<InstancePlan> {
+  const placed = await placeOnInstances(planned, flagsOf(machines, extra));
+  if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
+  const all = placed.value.layout?.requests ?? [];
+  const cost = costOfLaunch(planned, all, extra.reserveAddresses, { maxCostUsd: machines.maxCostUsd ?? undefined });
+  const problems = (await Promise.all([...new Set(all.map(({ cloud }) => cloud))].map(problemsOfCloud))).flat();
+  if (hasRemoteInstances(all) && machines.host === null && committeeOf(all).length === 0) problems.push(NO_HOST);
+  if (machines.maxCostUsd !== null) problems.push(...checkCostLimit(cost.estimate, machines.maxCostUsd));
+  const on = placed.value.machines.map((request) => formatOnFlags([request]).replace(/^--on /, ''));
+  return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };
+}
+
+/** Returns a problem unless the launch is free or costs no more than the user accepted. */
+export function checkAcceptedCost(cost: CostView, agreedUsd: number | undefined): Problem | null {
+  const isFree = cost.totalUsd === 0 && cost.missing.length === 0;
+  if (isFree || (agreedUsd !== undefined && cost.totalUsd <= agreedUsd + 1e-6)) return null;
+  const about = cost.missing.length > 0 ? 'an unknown amount' : `about ${cost.totalUsd.toFixed(4)} USD`;
+  const message =
+    agreedUsd === undefined
+      ? `this launch costs ${about}, and the cost was not accepted`
+      : `this launch costs ${about}, which is more than was accepted`;
+  return { code: 'QUILT_COST_AGREE', message, hint: 'review the plan again and accept its cost (agreedUsd)' };
+}

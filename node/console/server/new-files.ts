@@ -1,0 +1,222 @@
+// Adds files to the console's folder: a scenario generated for a URL, or an uploaded scenario, data table or file to
+// import. Existing files are never overwritten: a name that the user chose is rejected if it is taken, and an uploaded
+// file's name gets a number. Names and contents are untrusted, so files are confined to the folder.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, dirname, extname, join, relative } from 'node:path';
+import { parse } from 'yaml';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import { tablesIn } from '../../app/plan/import-source.ts';
+import { readScenario } from '../../app/plan/read-scenario.ts';
+import { importScenario } from '../../scenario/import/import-scenario.ts';
+import { isAddress, quickScenario } from '../../scenario/quick.ts';
+import { readTable } from '../../scenario/data/read-table.ts';
+import { writeTotal } from '../../scenario/total.ts';
+import type { AddedFilesView, FileRequest, NewScenarioRequest } from '../protocol.ts';
+import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
+import { BAD_REQUEST } from './error-response.ts';
+import type { ScenarioFolder } from './scenario-folder.ts';
+import { totalOf } from './total.ts';
+
+export interface NewFiles {
+  /** Creates a scenario for a URL. */
+  createScenario(request: NewScenarioRequest): Promise<Result<AddedFilesView>>;
+  /** Adds an uploaded file. */
+  addFile(request: FileRequest): Result<AddedFilesView>;
+}
+
+const NUMBER_MAX = 99;
+const STEM_LENGTH_MAX = 80;
+/** The name that importers use for text without a file. */
+const PASTED = 'standard input';
+const TABLE = /\.(csv|tsv|xlsx)$/i;
+const SCENARIO = /\.ya?ml$/i;
+
+const invalidField = (key: 'address' | 'path' | 'name', message: string, hint?: string): Problem => ({
+  code: BAD_REQUEST,
+  key: `body.${key}`,
+  message,
+  ...(hint === undefined ? {} : { hint }),
+});
+
+/** Returns null if the address is valid. */
+function addressProblem(address: string): Problem | null {
+  if (/\s/.test(address)) return invalidField('address', 'an address must not contain spaces', 'such as https://my-service.example/');
+  if (!isAddress(address)) {
+    const hint = /^[\w.-]+(:\d+)?([/?].*)?$/.test(address) ? `did you mean http://${address}?` : 'such as https://my-service.example/';
+    return invalidField('address', 'the address must begin with http://, https://, ws://, wss://, sip: or h323:', hint);
+  }
+  const callScheme = /^(sip|h323)/i.exec(address)?.[0].toLowerCase();
+  const [, host = ''] = (callScheme ? /^\w+:(?:[^@]*@)?([^;?]*)/i : /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)/).exec(address) ?? [];
+  if (host !== '' && (callScheme || URL.parse(address) !== null)) return null;
+  return invalidField(
+    'address',
+    'this address has no host',
+    callScheme ? `such as ${callScheme}:100@my-service.example` : 'such as https://my-service.example/',
+  );
+}
+
+/** Returns a file name that is safe in a folder, in a scenario and on a command line. */
+function safeFileName(name: string): string {
+  const safe = name
+    .normalize('NFC')
+    .replace(/[^\p{L}\p{M}\p{N}._-]+/gu, '-')
+    .replace(/^[.-]+/, '');
+  const end = extname(safe);
+  return `${basename(safe, end).slice(0, STEM_LENGTH_MAX) || 'file'}${end.slice(0, 10)}`;
+}
+
+function numbered(name: string, number: number): string {
+  const end = extname(name);
+  return number === 1 ? name : `${basename(name, end)}-${number}${end}`;
+}
+
+/** Creates a file. Fails with QUILT_CONSOLE_TAKEN if it exists, or with the write error. */
+function writeNew(path: string, bytes: string | Uint8Array): Result<null> {
+  try {
+    writeFileSync(path, bytes, { flag: 'wx' });
+    return ok(null);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const name = basename(path);
+    if (code !== 'EEXIST')
+      return fail({
+        code: 'QUILT_FILE',
+        message: `${name} cannot be written: ${message}`,
+        hint: 'check that the console has write permission for its folder',
+      });
+    return fail({
+      code: 'QUILT_CONSOLE_TAKEN',
+      key: 'body.path',
+      message: `${name} already exists`,
+      hint: 'choose another name, or open the existing file',
+    });
+  }
+}
+
+const hasSameContents = (path: string, bytes: Uint8Array): boolean => {
+  try {
+    return Buffer.compare(readFileSync(path), bytes) === 0;
+  } catch {
+    return false;
+  }
+};
+
+/** Returns the name, with a number if necessary, that is unused or holds identical contents. Returns null if all are taken. */
+function freeName(folder: string, name: string, bytes: Uint8Array): string | null {
+  for (let number = 1; number <= NUMBER_MAX; number++) {
+    const free = numbered(name, number);
+    if (!existsSync(join(folder, free)) || hasSameContents(join(folder, free), bytes)) return free;
+  }
+  return null;
+}
+
+/** Writes the file under a free name and returns that name. An identical existing file is reused. */
+function writeUnderFreeName(folder: string, name: string, bytes: Uint8Array): Result<string> {
+  const free = freeName(folder, name, bytes);
+  if (free === null)
+    return fail({
+      code: 'QUILT_CONSOLE_TAKEN',
+      message: `${name} and its numbered variants up to ${NUMBER_MAX} already exist`,
+      hint: 'give the file another name',
+    });
+  if (hasSameContents(join(folder, free), bytes)) return ok(free);
+  const written = writeNew(join(folder, free), bytes);
+  return written.ok ? ok(free) : written;
+}
+
+/** Prefixes problems with the file name, which the page would not show otherwise. */
+const withFileName = (name: string, problems: readonly Problem[]): ReturnType<typeof fail> =>
+  fail(...problems.map((problem) => ({ ...problem, message: `${name} ${problem.message}` })));
+
+/** Distinguishes a scenario from other YAML files. */
+function isScenario(text: string): boolean {
+  try {
+    const { groups } = parse(text) as { groups?: unknown };
+    return typeof groups === 'object' && groups !== null;
+  } catch {
+    // Accept a scenario with a syntax error, so that the user can fix it in the editor.
+    return /^groups\s*:/m.test(text);
+  }
+}
+
+/** `root` must be a real path, without symbolic links. */
+export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'inside'>): NewFiles {
+  const resolveScenarioPath = (path: string): Result<string> => {
+    const real = inside(path);
+    if (real !== null && !basename(path).startsWith('-')) return ok(real);
+    return fail(invalidField('path', 'this is not a valid scenario path in this folder', 'such as my-service.yaml'));
+  };
+
+  const addTable = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
+    const read = readTable({ name: 'people', file: name, unique: false }, { read: () => ok(bytes) });
+    if (!read.ok) return withFileName(name, read.problems);
+    const written = writeUnderFreeName(root, name, bytes);
+    if (!written.ok) return written;
+    const columns = read.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
+    const use = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
+    return ok({ path: null, files: [written.value], notes: [use, ...read.value.notes.map(({ message }) => message)], command: null });
+  };
+
+  const addScenario = (name: string, bytes: Uint8Array): Result<AddedFilesView> => {
+    const written = writeUnderFreeName(root, name, bytes);
+    return written.ok ? ok({ path: written.value, files: [written.value], notes: [], command: null }) : written;
+  };
+
+  const importOther = (
+    name: string,
+    bytes: Uint8Array,
+    text: string,
+    { name: given, path, total }: FileRequest,
+  ): Result<AddedFilesView> => {
+    const target = path === undefined ? ok(join(root, name)) : resolveScenarioPath(path);
+    if (!target.ok) return target;
+    const folder = dirname(target.value);
+    const beside = tablesIn(folder, (table) => basename(table));
+    const imported = importScenario({ name: given === undefined ? PASTED : (freeName(folder, name, bytes) ?? name), text, beside });
+    if (!imported.ok) return withFileName(name, imported.problems);
+    const { notes, needsSource } = imported.value;
+    const made = writeTotal(imported.value.text, totalOf(total));
+    if (made.length > SCENARIO_LENGTH_MAX) {
+      const message = `the scenario imported from ${name} is too long for this page`;
+      return fail({ code: 'QUILT_IMPORT', message, hint: 'record a shorter visit' });
+    }
+    const source = needsSource ? writeUnderFreeName(folder, name, bytes) : null;
+    if (source?.ok === false) return source;
+    const ownName = `${basename(name, extname(name))}.yaml`;
+    const written = path === undefined ? writeUnderFreeName(folder, ownName, Buffer.from(made)) : writeNew(target.value, made);
+    if (!written.ok) return written;
+    const files = [written.value ?? basename(target.value), ...(source === null ? [] : [source.value])].map((file) =>
+      relative(root, join(folder, file)),
+    );
+    const command = given === undefined ? null : shellJoin('quilt-swarm', 'new', files[0] ?? '', '--from', given);
+    return ok({ path: files[0] ?? null, files, notes: [...notes], command });
+  };
+
+  return {
+    async createScenario({ path, address: given, endpoints, forMs }) {
+      const address = given.trim();
+      const wrong = addressProblem(address);
+      if (wrong !== null) return fail(wrong);
+      const target = resolveScenarioPath(path);
+      if (!target.ok) return target;
+      const text = quickScenario(address, { endpoints, for: forMs });
+      const read = await readScenario({ text, file: path, folder: dirname(target.value), variables: {} });
+      if (!read.ok) return fail(...read.problems.map(({ message, hint }) => invalidField('address', message, hint)));
+      const written = writeNew(target.value, text);
+      const own = relative(root, target.value);
+      return written.ok ? ok({ path: own, files: [own], notes: [], command: null }) : written;
+    },
+    addFile(request) {
+      const name = safeFileName(request.name ?? 'scenario.txt');
+      const bytes = Buffer.from(request.base64, 'base64');
+      if (TABLE.test(name)) return addTable(name, bytes);
+      const text = decodeText(bytes);
+      if (!text.ok) return withFileName(name, text.problems);
+      if (SCENARIO.test(name) && isScenario(text.value.text)) return addScenario(name, bytes);
+      return importOther(name, bytes, text.value.text, request);
+    },
+  };
+}

@@ -1,0 +1,97 @@
+// Builds the plan preview for the page, as `quilt-swarm plan` computes it for local nodes or cloud instances.
+
+import { parse } from 'yaml';
+import { nodesFor } from '../../app/options/node-options.ts';
+import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { scheduledFaultText, whereText } from '../../plan/fault-format.ts';
+import { makePlan } from '../../plan/plan.ts';
+import type { Plan } from '../../plan/plan-types.ts';
+import { plannedCurve } from '../../plan/planned-load.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
+import type { InstancesRequest, PlanView } from '../protocol.ts';
+import { type InstancePlan, planOnInstances } from './launches.ts';
+
+const CURVE_SAMPLES = 121;
+
+type ValidPlan = Extract<PlanView, { ok: true }>;
+
+export interface PlanViewInput {
+  readonly scenario: ValidScenario;
+  readonly text: string;
+  readonly nodes: number;
+  readonly machines: InstancesRequest | undefined;
+  readonly command: string;
+  readonly start: string;
+}
+
+export async function buildPlanView({ scenario, text, nodes, machines, command, start }: PlanViewInput): Promise<ValidPlan> {
+  const uncut = { scenario, plan: makePlan(scenario) };
+  const onInstances: InstancePlan | null = machines === undefined ? null : await planOnInstances(uncut, machines);
+  const placed: PlacedPlan | null = onInstances === null ? placeOnNodes(uncut, { nodes }) : onInstances.placed;
+  const { plan } = placed ?? uncut;
+  const { stepMs, total } = plannedCurve(scenario, plan.durationMs, CURVE_SAMPLES);
+  const faults = (scenario.timetable?.faults ?? []).map((fault) => `${fault.name}, ${scheduledFaultText(fault)}; on ${whereText(fault)}`);
+  return {
+    ok: true,
+    command,
+    start,
+    ...variablesIn(text),
+    durationMs: plan.durationMs,
+    endpointCount: plan.endpointCount,
+    activeMax: plan.activeMax,
+    meetingCount: plan.meetingCount,
+    shardCount: plan.shards.length,
+    total: {
+      endpoints: levelIn(scenario, 'endpoints'),
+      rate: levelIn(scenario, 'rate'),
+      forMs: Math.max(0, ...scenario.groups.map(({ load }) => curveEndMs(load.segments))),
+    },
+    curve: { stepMs, total },
+    groups: scenario.groups.map(({ name, type, index }) => {
+      const own = plan.shards.filter(({ groupIndex }) => groupIndex === index);
+      return { name, type, peak: peakOf(own), cores: coresOf(own) };
+    }),
+    nodesDefault: nodesFor(uncut.plan, scenario.timetable),
+    nodes: (placed?.nodes ?? []).map(({ node, shards, endpointsMax, millicores, capacityMillicores }) => ({
+      name: node,
+      shards,
+      peak: endpointsMax,
+      cores: millicores / 1000,
+      capacityCores: capacityMillicores / 1000,
+    })),
+    thresholds: scenario.thresholds.map(({ selectorText, expressionText }) => `${selectorText} ${expressionText}`),
+    ...(faults.length === 0 ? {} : { faults }),
+    targets: targetsOf(scenario),
+    unplaceable: (placed?.unplaceable ?? []).map(({ reason }) => reason),
+    machines: onInstances?.machines ?? null,
+  };
+}
+
+/** Sums the peaks of all groups whose load has this unit. Returns null if there are none. */
+function levelIn({ groups }: ValidScenario, unit: 'endpoints' | 'rate'): number | null {
+  const level = groups.reduce((sum, { load }) => sum + (load.unit === unit ? levelOf(load.segments) : 0), 0);
+  return level === 0 ? null : level;
+}
+
+const peakOf = (shards: Plan['shards']): number =>
+  shards.reduce((sum, shard) => sum + (shard.kind === 'endpoints' ? shard.activeMax : 0), 0);
+const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000;
+
+/** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
+function variablesIn(text: string): Pick<ValidPlan, 'variables' | 'descriptions'> {
+  const { variables } = parse(text) as { variables?: Record<string, unknown> };
+  const rows = Object.entries(variables ?? {}).map(([name, value]) => {
+    const isMap = typeof value === 'object' && value !== null;
+    const { default: defaultValue = '', description = '' } = (isMap ? value : { default: value }) as {
+      default?: unknown;
+      description?: unknown;
+    };
+    return { name, usual: String(defaultValue), description: String(description) };
+  });
+  return {
+    variables: Object.fromEntries(rows.map(({ name, usual: defaultValue }) => [name, defaultValue])),
+    descriptions: Object.fromEntries(rows.flatMap(({ name, description }) => (description === '' ? [] : [[name, description]]))),
+  };
+}

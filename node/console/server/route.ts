@@ -1,0 +1,160 @@
+// Defines an API route: method, path, required role, request and response schemas, and handler. Registration, request
+// validation and the OpenAPI document (openapi.ts) all use this one definition. An invalid request is rejected with the
+// offending field and the allowed values.
+
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { z } from 'zod';
+import type { Problem, Result } from '../../base/errors.ts';
+import type { Infer } from '../../results/schemas/builders.ts';
+import { findingsOf } from '../../base/yaml/schema-problems.ts';
+import type { ActionResponse, CommandRequest, SessionView } from '../protocol.ts';
+import type { ErrorStatus } from '../schemas/problems.ts';
+import type { Catapult } from './catapult.ts';
+import type { FeedSource } from './live-feed.ts';
+import { BAD_REQUEST, sendApiError } from './error-response.ts';
+import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
+import type { Guards, Visitor } from './visitor.ts';
+
+/** The dependencies of route handlers. */
+export interface ApiContext {
+  readonly version: string;
+  readonly sessions: ConsoleSessions;
+  /** Whether the server uses TLS, so that cookies are marked Secure. */
+  readonly isSecure: boolean;
+  readonly mode: () => SessionView['mode'];
+  readonly swarmId: () => string | null;
+  readonly canSteer: boolean;
+  readonly order: (request: CommandRequest) => Promise<Result<ActionResponse>>;
+  readonly wallNowMs: () => number;
+  readonly source: () => FeedSource | null;
+  /** Null if the console is attached to a ticket or a run, where nothing can be started. */
+  readonly catapult: Catapult | null;
+  /** Called when the console switches to another run. */
+  readonly onStarted: () => void;
+  /** Returns the command-line arguments that identify the watched run. Empty for the newest run. */
+  readonly watchedArgs: () => readonly string[];
+  /** A hint that explains how to get a new login link. */
+  readonly newLinkHint: string;
+  /** Returns the OpenAPI document. */
+  readonly description: () => object;
+}
+
+type Input = z.ZodType | undefined;
+type Parsed<S extends Input> = S extends z.ZodType ? Infer<S> : undefined;
+
+export interface RouteRequest<P extends Input, Q extends Input, B extends Input> {
+  readonly params: Parsed<P>;
+  readonly query: Parsed<Q>;
+  readonly body: Parsed<B>;
+  readonly visitor: Visitor;
+  /** The Host header of the request. */
+  readonly host: string;
+  /** For cookies and headers. The response body is the handler's return value. */
+  readonly reply: FastifyReply;
+}
+
+interface RouteMetadata {
+  readonly method: 'get' | 'post' | 'put' | 'delete';
+  /** Path parameters are written as {name}. */
+  readonly path: `/api/v1/${string}`;
+  readonly role: ConsoleRole | 'anybody';
+  readonly summary: string;
+  /** Error statuses in addition to those implied by the role and the request schemas. */
+  readonly errorStatuses?: readonly ErrorStatus[];
+  /** Rate limit per client address. */
+  readonly perMinuteMax?: number;
+  /** Maximum size of the request body. Defaults to the server's limit. */
+  readonly bodyBytesMax?: number;
+  /** Media type of the response. Defaults to JSON. */
+  readonly media?: 'text/plain' | 'text/html';
+}
+
+export interface RouteInit<P extends Input, Q extends Input, B extends Input, A extends z.ZodType> extends RouteMetadata {
+  readonly params?: P;
+  readonly query?: Q;
+  readonly body?: B;
+  readonly answers: A;
+  readonly handle: (request: RouteRequest<P, Q, B>, context: ApiContext) => Result<Infer<A>> | Promise<Result<Infer<A>>>;
+}
+
+interface RawRequest {
+  readonly params: unknown;
+  readonly query: unknown;
+  readonly body: unknown;
+  readonly visitor: Visitor;
+  readonly host: string;
+  readonly reply: FastifyReply;
+}
+
+export interface ApiRoute extends RouteMetadata {
+  readonly params: z.ZodType | undefined;
+  readonly query: z.ZodType | undefined;
+  readonly body: z.ZodType | undefined;
+  readonly answers: z.ZodType;
+  readonly run: (raw: RawRequest, context: ApiContext) => Promise<Result<unknown>>;
+}
+
+export function route<
+  P extends Input = undefined,
+  Q extends Input = undefined,
+  B extends Input = undefined,
+  A extends z.ZodType = z.ZodType,
+>(init: RouteInit<P, Q, B, A>): ApiRoute {
+  const { handle, params, query, body, ...described } = init;
+  return {
+    ...described,
+    params,
+    query,
+    body,
+    async run({ visitor, host, reply, ...raw }, context) {
+      const parts = [
+        validate('path', params, raw.params),
+        validate('query', query, raw.query),
+        validate('body', body, raw.body ?? {}),
+      ] as const;
+      const problems = parts.flatMap((part) => (part.ok ? [] : part.problems));
+      if (problems.length > 0) {
+        const hint = `see ${init.method.toUpperCase()} ${init.path} in /api/v1/openapi.json for the allowed values`;
+        return { ok: false, problems: problems.map((problem) => ({ hint, ...problem })) };
+      }
+      const [givenParams, givenQuery, givenBody] = parts.map((part) => (part.ok ? part.value : undefined));
+      const request = { params: givenParams, query: givenQuery, body: givenBody, visitor, host, reply };
+      return handle(request as unknown as RouteRequest<P, Q, B>, context);
+    },
+  };
+}
+
+/** Validates one part of a request. `where` names the part and prefixes the field paths in problems. */
+function validate(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
+  if (schema === undefined) return { ok: true, value: undefined };
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return { ok: true, value: parsed.data };
+  const problems = findingsOf(parsed.error.issues, schema, value, []).map(({ path, message, hint }): Problem => {
+    const key = [where, ...path]
+      .reduce<string>((text, step) => (typeof step === 'number' ? `${text}[${step}]` : `${text}.${String(step)}`), '')
+      .slice(1);
+    return { code: BAD_REQUEST, key, message: `${key} ${message}`, ...(hint === undefined ? {} : { hint }) };
+  });
+  return { ok: false, problems };
+}
+
+/** Registers the routes with Fastify. */
+export function registerRoutes(app: FastifyInstance, rows: readonly ApiRoute[], context: ApiContext, guards: Guards): void {
+  for (const row of rows) {
+    app.route({
+      method: row.method.toUpperCase(),
+      url: row.path.replaceAll(/\{(\w+)\}/g, ':$1'),
+      // Authorize before the body is read, so that validation errors reveal nothing to unauthorized clients.
+      onRequest: row.role === 'anybody' ? [] : [guards[row.role]],
+      ...(row.bodyBytesMax === undefined ? {} : { bodyLimit: row.bodyBytesMax }),
+      ...(row.perMinuteMax === undefined ? {} : { config: { rateLimit: { max: row.perMinuteMax, timeWindow: 60_000 } } }),
+      handler: async (request, reply) => {
+        const { params, query, body } = request;
+        const { host = '' } = request.headers;
+        const result = await row.run({ params, query, body, visitor: guards.visitorOf(request.headers), host, reply }, context);
+        if (!result.ok) return sendApiError(reply, result.problems);
+        return row.media === undefined ? reply.send(result.value) : reply.type(`${row.media}; charset=utf-8`).send(result.value);
+      },
+    });
+  }
+}

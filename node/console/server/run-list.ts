@@ -1,0 +1,109 @@
+// Reads the stored runs in the console's folder: verdict, summary, timeline and start arguments. Run IDs are untrusted,
+// so only plain names of folders in runs/ are accepted.
+
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { RUNS_FOLDER } from '../../app/control/control-client.ts';
+import { NOT_EVALUATED_MESSAGE } from '../../app/report/rebuild-report.ts';
+import { reportOf, timelineOf } from '../../app/report/run-results.ts';
+import { readStartRecord, type StartRecord } from '../../app/report/start-record.ts';
+import { isRunning, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
+import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
+import type { RunRow } from '../protocol.ts';
+
+const RUNS_MAX = 200;
+const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'no such run', hint: 'GET /api/v1/runs lists them' };
+
+export interface RunList {
+  runs(): readonly RunRow[];
+  /** The path of the run's folder. */
+  folder(id: string): Result<string>;
+  summary(id: string): Promise<Result<Summary>>;
+  /** By the second. */
+  timeline(id: string): Promise<Result<LiveTimeline>>;
+  /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
+  started(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;
+}
+
+export function createRunList(root: string): RunList {
+  const folderOf = (id: string): string | null =>
+    /^[\w.-]+$/.test(id) && !id.startsWith('.') && existsSync(join(root, RUNS_FOLDER, id)) ? join(root, RUNS_FOLDER, id) : null;
+  return {
+    runs() {
+      const at = join(root, RUNS_FOLDER);
+      if (!existsSync(at)) return [];
+      const names = readdirSync(at).filter((name) => name !== 'latest' && statSync(join(at, name)).isDirectory());
+      return names
+        .sort()
+        .reverse()
+        .slice(0, RUNS_MAX)
+        .map((id) => runRow(id, join(at, id)));
+    },
+    folder(id) {
+      const folder = folderOf(id);
+      return folder === null ? fail({ ...NO_RUN, code: 'QUILT_NO_SUMMARY' }) : ok(folder);
+    },
+    async summary(id) {
+      const folder = folderOf(id);
+      const stored = folder === null ? null : await reportOf(folder);
+      if (stored === null)
+        return fail({ code: 'QUILT_NO_SUMMARY', message: `run ${id} has no summary`, hint: 'the run may still be in progress' });
+      return ok(stored.summary);
+    },
+    async timeline(id) {
+      const folder = folderOf(id);
+      return folder === null ? fail(NO_RUN) : timelineOf(folder, id);
+    },
+    started(id) {
+      const folder = folderOf(id);
+      const record = folder === null ? null : readStartRecord(folder);
+      if (folder === null || record === null)
+        return fail({
+          code: 'QUILT_NOT_KEPT',
+          message: `the start arguments of run ${id} were not recorded`,
+          hint: 'earlier releases did not record them; start the scenario from Catapult',
+        });
+      const path = join(folder, RUN_FILES.scenario);
+      return ok({ record, text: existsSync(path) ? readFileSync(path, 'utf8') : null });
+    },
+  };
+}
+
+function runRow(id: string, folder: string): RunRow {
+  const dataFolder = isRunning(folder) ? folder : storedReportFolder(folder);
+  const path = join(dataFolder ?? folder, RUN_FILES.summary);
+  const unknown: RunRow = {
+    id,
+    scenario: id.replace(/^[\dT-]+-/, ''),
+    startedWallMs: startOfFolder(id),
+    durationMs: 0,
+    verdict: 'unknown',
+    exitCode: null,
+    reason: '',
+    isKept: readStartRecord(folder) !== null,
+  };
+  if (!existsSync(path)) {
+    if (isRunning(folder)) return { ...unknown, verdict: 'running' };
+    // Use the verdict that the report will have, because building the report is slow.
+    const lost = { verdict: 'fail', exitCode: EXIT.quorumLost, reason: `the coordinator was lost: ${NOT_EVALUATED_MESSAGE}` } as const;
+    return lostRunFolder(folder) === null ? unknown : { ...unknown, ...lost };
+  }
+  try {
+    const { run, verdict } = JSON.parse(readFileSync(path, 'utf8')) as Summary;
+    const { scenario, startedWallMs, durationMs } = run;
+    return {
+      ...unknown,
+      scenario,
+      startedWallMs: startedWallMs ?? unknown.startedWallMs,
+      durationMs,
+      verdict: verdict.verdict,
+      exitCode: verdict.exitCode,
+      reason: verdict.reasons[0]?.message ?? '',
+    };
+  } catch {
+    return unknown;
+  }
+}

@@ -1,0 +1,117 @@
+// Reads and writes the scenarios in the console's folder. Paths are untrusted and must resolve, after symbolic links,
+// to a YAML file inside the folder. Listing parses files but executes nothing. A request that names a version is
+// rejected if the file has changed since.
+
+import { createHash } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
+import { parse } from 'yaml';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
+import type { ScenarioRow } from '../protocol.ts';
+import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';
+
+const SCENARIOS_MAX = 200;
+const FOLDERS = ['', 'scenarios'];
+
+export interface ScenarioFolder {
+  scenarios(): readonly ScenarioRow[];
+  read(path: string): Result<string>;
+  /** Returns the text and the folder that its relative paths refer to. If `version` is given, the file must match it. */
+  source(path: string, version?: string): Result<{ readonly text: string; readonly folder: string }>;
+  /** Writes a scenario. If `version` is given, the existing file must match it. */
+  save(path: string, text: string, version?: string): Result<{ readonly command: string }>;
+  /** Returns the real path of a scenario, which need not exist, or null if the path is not allowed. */
+  inside(path: string): string | null;
+}
+
+const NOT_FOUND: Problem = {
+  code: 'QUILT_CONSOLE_PATH',
+  message: 'no such scenario',
+  hint: "specify a YAML file in the console's folder",
+};
+
+/** Returns the entity tag of a text (RFC 9110, 8.8.3). */
+export const scenarioEtag = (text: string): string => `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
+
+/** Reads a file in any supported encoding, because the page writes back what it displays. */
+function readText(path: string): string {
+  const bytes = readFileSync(path);
+  const decoded = decodeText(bytes);
+  return decoded.ok ? decoded.value.text : bytes.toString();
+}
+
+/** Returns a problem unless the file still has this version. `text` is null if the file was deleted. */
+function changedSince(version: string | undefined, path: string, text: string | null): Problem | null {
+  if (version === undefined || (text !== null && scenarioEtag(text) === version)) return null;
+  const message = `${path} ${text === null ? 'was deleted' : 'has changed'} since it was loaded`;
+  return { code: 'QUILT_CONSOLE_CHANGED', message, hint: 'reload it, or overwrite the current file' };
+}
+
+/** `root` must be a real path, without symbolic links. */
+export function createScenarioFolder(root: string): ScenarioFolder {
+  const inside = (path: string): string | null => {
+    if (!/\.ya?ml$/.test(path) || path.includes('\0')) return null;
+    const full = resolve(root, path);
+    const real = existsSync(full)
+      ? realpathSync(full)
+      : existsSync(dirname(full))
+        ? join(realpathSync(dirname(full)), basename(full))
+        : null;
+    return real?.startsWith(root + sep) ? real : null;
+  };
+
+  const rowOf = (path: string): ScenarioRow => {
+    const row = { path, name: basename(path).replace(/\.ya?ml$/, ''), description: '', isValid: false };
+    try {
+      const { name, description, groups } = parse(readText(join(root, path))) as Record<string, unknown>;
+      return {
+        ...row,
+        ...(typeof name === 'string' ? { name } : {}),
+        ...(typeof description === 'string' ? { description } : {}),
+        isValid: typeof groups === 'object' && groups !== null,
+      };
+    } catch {
+      return row;
+    }
+  };
+
+  return {
+    inside,
+    scenarios: () =>
+      FOLDERS.flatMap((name) => {
+        const at = join(root, name);
+        if (!existsSync(at) || !statSync(at).isDirectory()) return [];
+        return readdirSync(at)
+          .filter((file) => /\.ya?ml$/.test(file) && statSync(join(at, file)).size <= SCENARIO_LENGTH_MAX)
+          .map((file) => (name === '' ? file : `${name}/${file}`));
+      })
+        .sort()
+        .slice(0, SCENARIOS_MAX)
+        .map(rowOf)
+        // Skip YAML files that are not scenarios.
+        .filter(({ isValid }) => isValid),
+    read(path) {
+      const real = inside(path);
+      if (real === null || !existsSync(real) || statSync(real).size > SCENARIO_LENGTH_MAX) return fail(NOT_FOUND);
+      return ok(readText(real));
+    },
+    source(path, version) {
+      const real = inside(path);
+      if (real === null || !existsSync(real)) return fail(NOT_FOUND);
+      const text = readText(real);
+      const changed = changedSince(version, path, text);
+      return changed === null ? ok({ text, folder: dirname(real) }) : fail(changed);
+    },
+    save(path, text, version) {
+      const real = inside(path);
+      if (real === null) return fail(NOT_FOUND);
+      const changed = changedSince(version, path, existsSync(real) ? readText(real) : null);
+      if (changed !== null) return fail(changed);
+      writeFileSync(`${real}.part`, text);
+      renameSync(`${real}.part`, real);
+      return ok({ command: `$EDITOR ${shellJoin(relative(root, real))}` });
+    },
+  };
+}

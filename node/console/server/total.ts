@@ -1,0 +1,31 @@
+// Converts the total load between the API request, the scenario (node/scenario/total.ts) and command-line arguments.
+
+import { formatDuration, parseDuration } from '../../base/duration.ts';
+import type { LoadTotal } from '../../scenario/total.ts';
+import type { TotalLoadRequest } from '../protocol.ts';
+
+export const totalOf = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): LoadTotal => ({ endpoints, rate, for: forMs });
+
+const option = (flag: string, value: string | number | undefined): readonly string[] => (value === undefined ? [] : [flag, String(value)]);
+
+export const totalLoadArgs = ({ endpoints, rate, forMs }: TotalLoadRequest = {}): readonly string[] => [
+  ...option('--users', endpoints),
+  ...option('--rate', rate),
+  ...option('--for', forMs === undefined ? undefined : formatDuration(forMs)),
+];
+
+/** Parses the total load from command-line arguments. Returns undefined if they set none. */
+export function parseTotalLoadArgs(args: readonly string[]): TotalLoadRequest | undefined {
+  const textAfter = (flag: string): string | undefined => {
+    const at = args.findLastIndex((each) => each === flag || each.startsWith(`${flag}=`));
+    return at < 0 ? undefined : args[at] === flag ? args[at + 1] : args[at]?.slice(flag.length + 1);
+  };
+  const [users, rate, length] = [textAfter('--users'), textAfter('--rate'), textAfter('--for')];
+  const forMs = parseDuration(length ?? '');
+  const total = {
+    ...(users === undefined ? {} : { endpoints: Number(users) }),
+    ...(rate === undefined ? {} : { rate: Number(rate) }),
+    ...(forMs === null ? {} : { forMs }),
+  };
+  return Object.keys(total).length === 0 ? undefined : total;
+}

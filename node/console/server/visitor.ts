@@ -1,0 +1,66 @@
+// Authenticates requests by session cookie or bearer token, and checks their origin. The Host header must name this
+// server, which blocks DNS rebinding, and a modifying request needs the page's own Origin, which blocks cross-site
+// requests. A request with a token needs no Origin, because browsers never add tokens automatically; its cookie is
+// ignored.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { sendApiError } from './error-response.ts';
+import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
+
+export const COOKIE = 'quilt_session';
+
+export interface Visitor {
+  /** Null if the request is not authenticated. */
+  readonly role: ConsoleRole | null;
+  readonly by: 'cookie' | 'token';
+  /** The presented cookie value or token. */
+  readonly secret: string | undefined;
+}
+
+export interface Guards {
+  readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
+  /** Checks the Host and Origin headers. `isChange` is true for modifying requests and WebSocket upgrades. */
+  readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
+  readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
+  readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
+}
+
+export function createGuards(app: FastifyInstance, sessions: ConsoleSessions, hosts: readonly string[]): Guards {
+  const visitorOf = ({ authorization, cookie }: IncomingHttpHeaders): Visitor => {
+    if (authorization === undefined) {
+      const secret = app.parseCookie(cookie ?? '')[COOKIE];
+      return { role: sessions.roleOf(secret), by: 'cookie', secret };
+    }
+    const secret = /^Bearer +([\w~+/.=-]+)$/i.exec(authorization)?.[1];
+    return { role: sessions.roleOfToken(secret), by: 'token', secret };
+  };
+  const needs = (wanted: ConsoleRole) => async (request: FastifyRequest, reply: FastifyReply) => {
+    const { role, by } = visitorOf(request.headers);
+    if (role === null) {
+      const message = by === 'token' ? 'this token is invalid, revoked or expired' : 'log in with the link from the terminal';
+      const hint = by === 'token' ? 'create a new one with quilt-swarm console --token' : 'scripts send a token: Authorization: Bearer …';
+      reply.header('www-authenticate', 'Bearer');
+      sendApiError(reply, [{ code: 'QUILT_CONSOLE_LOGIN', message, hint }], 401);
+    } else if (wanted === 'operator' && role !== 'operator') {
+      const message = by === 'token' ? 'this token is read-only' : 'this link is read-only';
+      const hint =
+        by === 'token'
+          ? 'create an operator token with quilt-swarm console --operator-token'
+          : 'use the operator link, the first one in the terminal';
+      sendApiError(reply, [{ code: 'QUILT_CONSOLE_READS', message, hint }], 403);
+    }
+  };
+  return {
+    visitorOf,
+    isAllowedOrigin({ host = '', origin, authorization }, isChange) {
+      const address = app.server.address();
+      const port = typeof address === 'object' && address !== null ? address.port : 0;
+      const known = [...new Set(['127.0.0.1', 'localhost', '[::1]', ...hosts])].flatMap((name) => [`${name}:${port}`, name]);
+      if (!known.includes(host)) return false;
+      return origin === undefined ? !isChange || authorization !== undefined : URL.parse(origin)?.host === host;
+    },
+    reader: needs('reader'),
+    operator: needs('operator'),
+  };
+}

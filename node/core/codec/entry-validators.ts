@@ -1,0 +1,169 @@
+// Structural validators for every entry body of the wire format. node/core/messages.ts defines the types and their
+// meanings. The limits here only guard against excessive memory use and malformed data; the core decides whether an
+// entry is valid in the log.
+
+import { EXIT } from '../../base/errors.ts';
+import { CORE_LIMITS } from '../config.ts';
+import {
+  type Capabilities,
+  type Claim,
+  type DecisionRef,
+  ENTRY_KINDS,
+  type EndReason,
+  type EntryBodies,
+  type EntryKind,
+  type Manifest,
+  PHASES,
+  type SignedCommand,
+} from '../messages.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
+import type { WireHello, WireMember } from './node-role.ts';
+import {
+  bytesOf,
+  dataOf,
+  eitherOf,
+  fields,
+  flagShape,
+  integerOf,
+  listOf,
+  nullOr,
+  numberShape,
+  oneOf,
+  optional,
+  recordOf,
+  type Shape,
+  textOf,
+} from '../../base/binary/shape-check.ts';
+
+/**
+ * Counters that the core increments. Limited to half of the safe integer range, so that no peer can push one to where
+ * increments are lost.
+ */
+export const countShape = integerOf(0, 2 ** 52);
+export const nodeShape = textOf(128);
+/** Limit on roster members, a node's claims, and version vector keys. Fits CORE_LIMITS.authorsMax nodes. */
+const LIST_MAX = 100_000;
+
+const nameShape = textOf(256);
+const messageTextShape = textOf(4096);
+export const decisionShape = fields<DecisionRef>({ author: nodeShape, seq: countShape });
+const votersShape = listOf(nodeShape, CORE_LIMITS.votersMax);
+const claimShape = fields<Claim>({ shard: countShape, epoch: countShape });
+const claimsShape = listOf(claimShape, LIST_MAX);
+const capabilitiesShape = fields<Capabilities>({
+  types: listOf(nameShape, 256),
+  cores: numberShape,
+  memoryMb: numberShape,
+  capacityMillicores: numberShape,
+  labels: recordOf(nameShape, 64),
+});
+
+/** A record, so that a reason added to messages.ts does not compile until it is listed here. */
+const END_REASONS: Readonly<Record<EndReason, true>> = {
+  completed: true,
+  stopped: true,
+  'aborted-by-threshold': true,
+  'aborted-by-scenario': true,
+  'node-lost': true,
+  'coordinator-lost': true,
+  'quorum-lost': true,
+  'setup-failed': true,
+  unplaceable: true,
+  'capacity-never-reached': true,
+  'wall-limit': true,
+  'cost-limit': true,
+  'contract-broken': true,
+  'internal-fault': true,
+};
+const reasonShape = oneOf(...Object.keys(END_REASONS));
+
+const manifestShape = fields<Manifest>({
+  runId: nameShape,
+  scenarioName: nameShape,
+  bundleHash: nameShape,
+  planHash: nameShape,
+  stripes: optional(listOf(countShape, 4096)),
+  targets: listOf(nameShape, 1024),
+  onNodeLoss: eitherOf(fields({ kind: oneOf('reassign', 'fail') }), fields({ kind: oneOf('tolerate'), percent: numberShape })),
+  onCoordinatorLoss: oneOf('terminate', 'reelect'),
+  wallMsMax: numberShape,
+  costUsdMax: optional(numberShape),
+  setupMsMax: numberShape,
+  submittedWallMs: numberShape,
+});
+
+/** The command's type must match the kind of the entry that carries it. */
+const signed = (order: Shape): Shape => fields<SignedCommand>({ order, signature: bytesOf(64, 64) });
+const commandShapes = {
+  manifest: fields({ order: oneOf('manifest'), manifest: manifestShape }),
+  stop: fields({ order: oneOf('stop'), runId: nameShape, mode: oneOf('drain', 'now'), reason: messageTextShape }),
+  scale: fields({
+    order: oneOf('scale'),
+    runId: nameShape,
+    scale: fields<ScaleCommand>({ group: nameShape, factor: numberShape, atMs: numberShape }),
+  }),
+  fault: fields({ order: oneOf('fault'), runId: nameShape, fault: dataOf(8) }),
+};
+
+export const commandShape: Shape = eitherOf(...Object.values(commandShapes));
+
+export const bodyShapes: { readonly [K in EntryKind]: Shape } = {
+  hello: fields<WireHello>({
+    incarnation: countShape,
+    voter: flagShape,
+    load: flagShape,
+    capabilities: capabilitiesShape,
+    addresses: listOf(textOf(512), 64),
+    version: nameShape,
+  }),
+  vote: fields<EntryBodies['vote']>({ term: countShape, candidate: nodeShape }),
+  lead: fields<EntryBodies['lead']>({ term: countShape, base: nullOr(decisionShape) }),
+  roster: fields<EntryBodies['roster']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    manifest: nullOr(decisionShape),
+    add: listOf(fields<WireMember>({ node: nodeShape, voter: flagShape, load: flagShape, capabilities: capabilitiesShape }), LIST_MAX),
+    movableFromMs: numberShape,
+  }),
+  down: fields<EntryBodies['down']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    nodes: listOf(fields({ node: nodeShape, silentMs: numberShape }), LIST_MAX),
+  }),
+  committee: fields<EntryBodies['committee']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    voters: votersShape,
+    outgoing: votersShape,
+  }),
+  accept: fields<EntryBodies['accept']>({ term: countShape, length: countShape, decision: decisionShape }),
+  returned: fields<EntryBodies['returned']>({ term: countShape }),
+  manifest: signed(commandShapes.manifest),
+  stop: signed(commandShapes.stop),
+  scale: signed(commandShapes.scale),
+  fault: signed(commandShapes.fault),
+  claim: fields<EntryBodies['claim']>({ decision: decisionShape, claims: claimsShape }),
+  release: fields<EntryBodies['release']>({ claims: claimsShape, reason: messageTextShape }),
+  meeting: fields<EntryBodies['meeting']>({
+    facts: listOf(fields({ meeting: countShape, values: recordOf(textOf(16 * 1024), 256) }), 10_000),
+    torndown: listOf(countShape, LIST_MAX),
+  }),
+  ready: fields<EntryBodies['ready']>({
+    decision: decisionShape,
+    problem: nullOr(fields({ reason: reasonShape, message: messageTextShape })),
+  }),
+  done: fields<EntryBodies['done']>({ windowLast: countShape, teardownFailures: countShape }),
+  phase: fields<EntryBodies['phase']>({
+    term: countShape,
+    previous: nullOr(decisionShape),
+    phase: oneOf(...PHASES),
+    atSwarmMs: numberShape,
+    reason: nullOr(reasonShape),
+    message: messageTextShape,
+    exit: nullOr(oneOf(...Object.keys(EXIT))),
+  }),
+  bye: fields<EntryBodies['bye']>({ reason: messageTextShape }),
+};
+
+const kinds = new Set<unknown>(ENTRY_KINDS);
+export const isEntryKind = (value: unknown): value is EntryKind => kinds.has(value);

@@ -1,0 +1,153 @@
+// Encodes and decodes gossip and direct messages as a DAG-CBOR map {v, type, ...} with the fields of
+// node/core/messages.ts. Log entries are embedded in their own encoding (entry-codec.ts). Decoding is strict and never
+// throws, but an invalid entry is skipped and counted instead of invalidating the message, so that one malicious author
+// cannot block anti-entropy between two honest nodes.
+
+import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
+import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
+import { countShape, decisionShape } from './entry-validators.ts';
+import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
+
+/** A decoded message and the number of entries rejected. Signatures are not yet verified. */
+export interface DecodedMessage<T> {
+  readonly message: T;
+  readonly rejectedEntries: number;
+}
+
+export interface MessageCodec {
+  encodeGossip(gossip: Gossip): Uint8Array;
+  encodeMessage(message: Message): Uint8Array;
+  /** Problems: QUILT_MESSAGE_MALFORMED, QUILT_WIRE_VERSION. */
+  decodeGossip(bytes: Uint8Array): Result<DecodedMessage<Gossip>>;
+  decodeMessage(bytes: Uint8Array): Result<DecodedMessage<Message>>;
+  /**
+   * Splits entries into as many `entries` messages as needed to keep each below `bytesMax`, with at least one entry in
+   * each. Gossip and direct messages have the same encoding.
+   */
+  encodeEntries(entries: readonly Entry[], bytesMax: number): Uint8Array[];
+}
+
+/** A message's signatures are verified without yielding, so this limit blocks the loop for at most 100 ms. */
+const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 1000);
+const vectorShape = recordOf(countShape, 10_000);
+const version = oneOf(WIRE_VERSION);
+
+/** Requires a validator for every field of a type, so that a field added to messages.ts does not compile until it has one. */
+type FieldsOf<U extends { type: string }, T extends U['type']> = {
+  readonly [K in Exclude<keyof Extract<U, { type: T }>, 'type'>]-?: Shape;
+};
+const typed = (type: string, shapes: Readonly<Record<string, Shape>>): Shape => fields({ v: version, type: oneOf(type), ...shapes });
+const gossip = <T extends Gossip['type']>(type: T, shapes: FieldsOf<Gossip, T>): Shape => typed(type, shapes);
+const message = <T extends Message['type']>(type: T, shapes: FieldsOf<Message, T>): Shape => typed(type, shapes);
+
+const gossipShapes: { readonly [T in Gossip['type']]: Shape } = {
+  entries: gossip('entries', { entries: entriesShape }),
+  heartbeat: gossip('heartbeat', { term: countShape, heartbeat: countShape, swarmMs: numberShape }),
+};
+const messageShapes: { readonly [T in Message['type']]: Shape } = {
+  have: message('have', { have: vectorShape, digest: numberShape, full: flagShape }),
+  want: message('want', { after: vectorShape, full: flagShape }),
+  entries: gossipShapes.entries,
+  heartbeat: gossipShapes.heartbeat,
+  'time-request': message('time-request', { sentMs: numberShape }),
+  'time-response': message('time-response', { sentMs: numberShape, term: countShape, swarmMs: numberShape }),
+  'vote-request': message('vote-request', { term: countShape, pre: flagShape, chainTerm: countShape, chainLength: countShape }),
+  'vote-response': message('vote-response', { term: countShape, pre: flagShape, granted: flagShape, termMax: countShape }),
+  'status-report': message('status-report', {
+    term: countShape,
+    heartbeat: countShape,
+    sentMs: numberShape,
+  }),
+  'status-ack': message('status-ack', {
+    term: countShape,
+    heartbeat: countShape,
+    reportSentMs: numberShape,
+    swarmMs: numberShape,
+    decision: nullOr(decisionShape),
+    granted: flagShape,
+    settled: flagShape,
+  }),
+};
+
+export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
+  const encode = (outgoing: Gossip | Message): Uint8Array =>
+    encodeCbor(outgoing.type === 'entries' ? envelopeOf(outgoing.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...outgoing });
+
+  /** Decodes entries, and counts those that are invalid. */
+  const openEntries = (raw: readonly Uint8Array[]): DecodedMessage<{ type: 'entries'; entries: Entry[] }> => {
+    const entries: Entry[] = [];
+    for (const bytes of raw) {
+      const entry = entryCodec.decode(bytes);
+      if (entry.ok) entries.push(entry.value);
+    }
+    return { message: { type: 'entries', entries }, rejectedEntries: raw.length - entries.length };
+  };
+
+  const decode = <T extends Gossip | Message>(
+    bytes: Uint8Array,
+    shapes: { readonly [K in T['type']]: Shape },
+  ): Result<DecodedMessage<T>> => {
+    const envelope = decodeEnvelope(bytes);
+    if (envelope === null) return fail(MALFORMED);
+    if (envelope.v !== WIRE_VERSION) return fail(OTHER_VERSION);
+    const shape = Object.hasOwn(shapes, String(envelope.type)) ? shapes[envelope.type as T['type']] : undefined;
+    if (shape === undefined || !shape(envelope)) return fail(MALFORMED);
+    if (envelope.type === 'entries') return ok(openEntries(envelope.entries as Uint8Array[]) as unknown as DecodedMessage<T>);
+    const { v: _v, ...rest } = envelope;
+    return ok({ message: rest as unknown as T, rejectedEntries: 0 });
+  };
+
+  return {
+    encodeGossip: encode,
+    encodeMessage: encode,
+    decodeGossip: (bytes) => decode<Gossip>(bytes, gossipShapes),
+    decodeMessage: (bytes) => decode<Message>(bytes, messageShapes),
+    encodeEntries(entries, bytesMax) {
+      const messages: Uint8Array[] = [];
+      let part: Uint8Array[] = [];
+      let partBytes = ENVELOPE_BYTES;
+      for (const entry of entries) {
+        const bytes = entryCodec.encode(entry);
+        if (part.length > 0 && partBytes + bytes.byteLength + PREFIX_BYTES > bytesMax) {
+          messages.push(encodeCbor(envelopeOf(part)));
+          part = [];
+          partBytes = ENVELOPE_BYTES;
+        }
+        part.push(bytes);
+        partBytes += bytes.byteLength + PREFIX_BYTES;
+      }
+      if (part.length > 0) messages.push(encodeCbor(envelopeOf(part)));
+      return messages;
+    },
+  };
+}
+
+/** Upper bounds on the overhead of the envelope and of each entry's length prefix. */
+const ENVELOPE_BYTES = 64;
+const PREFIX_BYTES = 5;
+
+function envelopeOf(entries: readonly Uint8Array[]): { v: number; type: string; entries: readonly Uint8Array[] } {
+  return { v: WIRE_VERSION, type: 'entries', entries };
+}
+
+function decodeEnvelope(bytes: Uint8Array): Record<string, unknown> | null {
+  try {
+    const value: unknown = decodeCbor(bytes);
+    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Record<string, unknown>) : null;
+  } catch {
+    return null;
+  }
+}
+
+const MALFORMED: Problem = {
+  code: 'QUILT_MESSAGE_MALFORMED',
+  message: 'a message does not match the format of its type',
+  hint: 'the peer is faulty, malicious or of another version; the message was rejected and counted',
+};
+const OTHER_VERSION: Problem = {
+  code: 'QUILT_WIRE_VERSION',
+  message: `a message does not use wire version ${WIRE_VERSION}`,
+  hint: 'all nodes of a swarm must run the same version of quilt-swarm',
+};

@@ -1,0 +1,93 @@
+// Types of the fault scheduler (Goblin). The operator signs which faults are permitted, the coordinator dispatches them
+// to nodes, and each node reports its outcome. All three are entries in the replicated log, so every node, a new
+// coordinator and the report see the same state. The fault types define the changes to a host, and the scout ensures
+// that they are undone.
+
+import type { NodeId } from './messages.ts';
+import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
+
+/** The `fault` field of an operator command. */
+export type FaultCommand =
+  /** Permits a fault of the scenario. Sent with the manifest. */
+  | { readonly do: 'permit'; readonly fault: Fault; readonly search: FaultSearch | null; readonly when: string }
+  /** Injects a fault immediately, regardless of the steady state: either a fault of the scenario by name, or a new one. `id` is random. */
+  | { readonly do: 'break'; readonly id: string; readonly fault: string | Fault }
+  /** Heals the faults dispatched so far: those with this name, or all if it is null. */
+  | { readonly do: 'heal'; readonly id: string; readonly name: string | null };
+
+export type FaultOutcome =
+  | { readonly is: 'applied'; readonly touched: readonly string[] }
+  /** Nothing was changed, or the changes were rolled back. */
+  | { readonly is: 'refused'; readonly why: string }
+  /** Healing was verified. `why` is set if the fault was healed early. */
+  | { readonly is: 'healed'; readonly why?: string }
+  /** Healing failed. `commands` are shell commands that heal the host when run there as root. */
+  | { readonly is: 'stuck'; readonly why: string; readonly commands: readonly string[] };
+
+/** The state of an injection on one node. */
+export interface InjectionHost {
+  readonly node: NodeId;
+  readonly name: string;
+  readonly labels: Labels;
+  /**
+   * `cued`: dispatched but not yet applied. `unconfirmed`: the node was lost before it reported healing, which its
+   * watchdog performs without it.
+   */
+  readonly state: 'cued' | FaultOutcome['is'] | 'unconfirmed';
+  readonly appliedSwarmMs: number | null;
+  readonly healedSwarmMs: number | null;
+  readonly touched: readonly string[];
+  readonly why: string;
+  readonly commands: readonly string[];
+}
+
+/** One injection of a fault. */
+export interface Injection {
+  /** For a manual injection, the ID of its command. */
+  readonly id: string;
+  readonly name: string;
+  readonly type: string;
+  readonly text: string;
+  /** Formatted as in the fault schedule. `when` is empty for a manual injection. */
+  readonly when?: string;
+  readonly where?: string;
+  readonly isByHand: boolean;
+  /** Round of a search, starting at 1, or null. */
+  readonly round: number | null;
+  /** Null if the injection has not been dispatched. */
+  readonly dueSwarmMs: number | null;
+  readonly forMs: number;
+  /** Why the injection was not dispatched to any node. */
+  readonly skipped: { readonly cause: 'unsteady' | 'nobody'; readonly why: string } | null;
+  readonly hosts: readonly InjectionHost[];
+  /** Whether the steady state returned afterwards. Null if none is defined or the run ended first. */
+  readonly settled: { readonly isSteady: boolean; readonly atSwarmMs: number; readonly why: string } | null;
+}
+
+export interface FaultPeer {
+  readonly labels: Labels;
+  /** IP addresses, excluding loopback. */
+  readonly addresses: readonly string[];
+}
+
+/** Information about the swarm that a node needs to apply a fault. */
+export interface PeerContext {
+  readonly runId: string;
+  readonly labels: Labels;
+  /** The other scouts and the load nodes. */
+  readonly peers: readonly FaultPeer[];
+  /** TCP addresses on which swarm nodes listen. Connections to them must survive every fault. */
+  readonly swarmListeners: readonly { readonly address: string; readonly port: number }[];
+}
+
+export interface FaultTask {
+  /** Letters, digits and dashes. Unique within a run. */
+  readonly id: string;
+  /** The fault, with the duration of this round. */
+  readonly fault: Fault;
+  /** Start time on this machine's monotonic clock, about two seconds ahead. */
+  readonly atMs: number;
+  /** Derived from the run's seed and the fault's name, so it is the same on all nodes. */
+  readonly seed: number;
+  readonly peerContext: PeerContext;
+}

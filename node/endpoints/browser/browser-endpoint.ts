@@ -1,0 +1,141 @@
+// One session of a `browser` endpoint. It opens a dedicated browser context behind a dedicated allowlist proxy,
+// performs the steps, and stays on the page until it is asked to leave. An unresponsive Chromium cannot delay leaving.
+
+import type { BrowserContext, Page } from 'playwright-core';
+import type { Trace } from '../../base/trace.ts';
+import type { PairQuality } from '../../protocols/webrtc/types.ts';
+import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import { type Chromium, NO_BYPASS } from './chromium.ts';
+import { type AllowlistProxy, startAllowlistProxy } from './allowlist-proxy.ts';
+import { pageScript } from './in-page.ts';
+import type { BrowserOptions } from './options.ts';
+import { type BrowserStep, flushPage } from './steps.ts';
+import { firstLineOf, PageObserver } from './page-observer.ts';
+
+/** Time allowed for the last statistics and the page's own teardown. It is limited to half of the grace period. */
+const TEARDOWN_MS_MAX = 3_000;
+
+export interface BrowserEndpointComponents {
+  readonly group: GroupContext<BrowserOptions>;
+  readonly chromium: Chromium;
+  readonly steps: readonly BrowserStep[];
+  readonly onPair: (quality: PairQuality) => void;
+}
+
+/** Reports only the start lines, because one page makes many requests. */
+function traceRequests(session: BrowserContext, trace: Trace): void {
+  session.on('request', (request) =>
+    trace({ kind: 'message', protocol: 'browser', direction: 'sent', summary: `${request.method()} ${request.url()}` }),
+  );
+  session.on('response', (response) =>
+    trace({ kind: 'message', protocol: 'browser', direction: 'received', summary: `HTTP ${response.status()}`, peer: response.url() }),
+  );
+}
+
+export class BrowserEndpoint implements Endpoint {
+  readonly #components: BrowserEndpointComponents;
+  readonly #context: EndpointContext;
+  readonly #observer: PageObserver;
+  readonly #over = Promise.withResolvers<void>();
+  #isOver = false;
+  #page: Page | null = null;
+
+  constructor(components: BrowserEndpointComponents, context: EndpointContext) {
+    this.#components = components;
+    this.#context = context;
+    this.#observer = new PageObserver(components.group, context, components.onPair);
+  }
+
+  leave(): void {
+    this.#isOver = true;
+    this.#over.resolve();
+  }
+
+  async run(): Promise<void> {
+    const proxy = await startAllowlistProxy(this.#observer);
+    if (this.#context.leaving !== null) return proxy.close();
+    const session = this.#openSession(proxy);
+    session.then((opened) => this.#browse(opened)).catch((error) => this.#failAsGeneratorError('browser-not-started', firstLineOf(error)));
+    await this.#over.promise;
+    if (this.#page !== null && this.#context.leaving !== 'now') await this.#closePagesGracefully(this.#page);
+    this.#observer.end();
+    proxy.close();
+    // This fails only if the browser has exited, in which case the context is already closed.
+    session.then((opened) => opened.close()).catch(() => {});
+  }
+
+  async #openSession(proxy: AllowlistProxy): Promise<BrowserContext> {
+    const { chromium, group } = this.#components;
+    const browser = await chromium.browser();
+    return browser.newContext({
+      proxy: { server: proxy.url, bypass: NO_BYPASS },
+      ignoreHTTPSErrors: group.options.insecureTls,
+      acceptDownloads: false,
+      permissions: ['camera', 'microphone'],
+    });
+  }
+
+  async #browse(session: BrowserContext): Promise<void> {
+    const { options, admitTarget, recorder, clock, trace } = this.#components.group;
+    const observer = this.#observer;
+    session.setDefaultTimeout(options.timeout);
+    session.on('response', (response) => observer.handleResponse(response));
+    if (trace !== undefined) traceRequests(session, trace);
+    session.on('requestfailed', (request) => observer.requestFailed(request));
+    session.on('weberror', (thrown) => observer.reportError('target', 'page-error', firstLineOf(thrown.error())));
+    session.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
+    await session.exposeFunction('quiltTell', (message: unknown) => observer.handleMessage(message));
+    await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
+    const page = await session.newPage();
+    page.on('crash', () =>
+      this.#failAsGeneratorError('browser-crashed', 'the renderer process of a page crashed: is there enough memory?'),
+    );
+    this.#page = page;
+    recorder.trend('browser_start').record(clock.nowMs() - this.#context.dueMs);
+    for (const step of this.#components.steps) if (!this.#isOver) await this.#perform(step, page);
+    if (!this.#isOver) this.#joined();
+  }
+
+  readonly #joined = (): void => {
+    this.#context.joined();
+    this.#context.session?.('up');
+  };
+
+  async #perform({ name, perform }: BrowserStep, page: Page): Promise<void> {
+    const { recorder, clock, trace } = this.#components.group;
+    if (name !== null) trace?.({ kind: 'state', protocol: 'browser', text: `step ${name}` });
+    const { values, signal } = this.#context;
+    const startMs = clock.nowMs();
+    try {
+      await perform({ page, values, signal, joined: this.#joined });
+      if (name === null || this.#isOver) return;
+      recorder.trend('browser_step_duration', { name }).record(clock.nowMs() - startMs);
+      recorder.rate('browser_step_failed', { name }).add(false);
+    } catch (error) {
+      if (name === null || this.#isOver) return;
+      recorder.rate('browser_step_failed', { name }).add(true);
+      this.#observer.stepFailed(name, error);
+      this.#context.session?.('lost');
+      this.#context.disconnected();
+      this.leave();
+    }
+  }
+
+  #failAsGeneratorError(cause: string, example: string): void {
+    if (this.#isOver) return;
+    this.#observer.reportError('generator', cause, example);
+    this.#context.disconnected();
+    this.leave();
+  }
+
+  async #closePagesGracefully(page: Page): Promise<void> {
+    const { clock } = this.#components.group;
+    const tornDown = new AbortController();
+    const teardowns = page
+      .context()
+      .pages()
+      .map((each) => flushPage(each).then(() => each.goto('about:blank')));
+    void Promise.allSettled(teardowns).then(() => tornDown.abort());
+    await clock.until(clock.nowMs() + Math.min(TEARDOWN_MS_MAX, this.#context.graceMs / 2), tornDown.signal);
+  }
+}

@@ -1,0 +1,186 @@
+// Observes the pages of one session and turns their script messages, connections and requests into metrics and errors.
+// It attributes each failure to the target or to the generator. A request that was blocked by the target allowlist
+// never counts against the target.
+
+import type { Request, Response } from 'playwright-core';
+import { unreachable } from '../../base/assert.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { hostPortOf } from '../../base/host-port.ts';
+import { networkCause } from '../../base/network-cause.ts';
+import type { PairQuality } from '../../protocols/webrtc/types.ts';
+import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import type { AllowlistProxyInit } from './allowlist-proxy.ts';
+import { pageMessageSchema } from './messages.ts';
+import { PeerMeter } from './peer-meter.ts';
+import { InvalidStepError, PageLoadError } from './steps.ts';
+
+/** Maximum number of hosts remembered to explain a later failure. */
+const HOSTS_MAX = 100;
+const HOSTS_NAMED = 3;
+
+/** Maps Chromium's network errors to the causes of network-cause.ts. */
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/CERT|SSL/, 'tls'],
+  [/TIMED_OUT/, 'timeout'],
+  [/RESET|CLOSED|EMPTY_RESPONSE|LENGTH_MISMATCH|INCOMPLETE/, 'reset'],
+  [/INVALID|PROTOCOL/, 'garbage'],
+];
+
+/** Removes the credentials and the query, which may contain secrets. */
+const redactUrl = (url: string): string => url.replace(/[?#].*/, '').replace(/\/\/[^/]*@/, '//');
+
+export const firstLineOf = (error: unknown): string => (error instanceof Error ? error.message : String(error)).split('\n', 1).join();
+
+export class PageObserver implements AllowlistProxyInit {
+  readonly #group: Pick<GroupContext<unknown>, 'recorder' | 'admitTarget'>;
+  readonly #context: EndpointContext;
+  readonly #meter: PeerMeter;
+  readonly #refused = new Set<string>();
+  readonly #connectErrors = new Map<string, Error>();
+  /** Web Vitals of the current document that can still increase. */
+  readonly #vitals = new Map<string, number>();
+  #isOver = false;
+
+  constructor(group: GroupContext<unknown>, context: EndpointContext, onPair: (quality: PairQuality) => void) {
+    this.#group = group;
+    this.#context = context;
+    const subscriber = context.values['endpoint.id'] ?? group.group;
+    this.#meter = new PeerMeter(group.recorder, (quality) => {
+      context.reportScore?.(quality.kind, quality.score);
+      onPair({ ...quality, subscriber });
+    });
+  }
+
+  readonly isAllowed = (hostPort: string): boolean => {
+    const { recorder } = this.#group;
+    recorder.counter('browser_connections').add(1);
+    if (this.#isTarget(hostPort)) return true;
+    recorder.counter('browser_refused').add(1);
+    this.#noteRefused(hostPort);
+    return false;
+  };
+
+  readonly onFailed = (hostPort: string, error: Error): void => {
+    if (this.#connectErrors.size >= HOSTS_MAX) this.#connectErrors.clear();
+    this.#connectErrors.set(hostPort, error);
+  };
+
+  handleMessage(raw: unknown): void {
+    const { data: message } = pageMessageSchema.safeParse(raw);
+    if (message === undefined || this.#isOver) return;
+    const { recorder } = this.#group;
+    switch (message.what) {
+      case 'vital':
+        this.#noteVital(message.name, message.value);
+        break;
+      case 'phase':
+        recorder.trend(`webrtc_${message.name}`).record(message.ms);
+        break;
+      case 'first-packet':
+        recorder.trend('webrtc_first_packet', { media: message.media }).record(message.ms);
+        break;
+      case 'path':
+        recorder.counter('webrtc_paths', { kind: message.kind }).add(1);
+        break;
+      case 'refused':
+        this.#noteRefused(message.hostPort);
+        break;
+      case 'failed':
+        this.reportError(
+          message.cause === 'target-refused' ? 'generator' : 'target',
+          message.cause,
+          `a peer connection failed${this.#blockedHostsNote()}`,
+        );
+        if (this.#context.leaving !== null) break;
+        this.#context.session?.('lost');
+        this.#context.disconnected();
+        break;
+      case 'stats':
+        this.#meter.record(message);
+        break;
+      default:
+        unreachable(message);
+    }
+  }
+
+  handleResponse(response: Response): void {
+    if (response.status() >= 400) this.reportError('target', `status-${response.status()}`, redactUrl(response.url()));
+  }
+
+  requestFailed(request: Request): void {
+    const errorText = request.failure()?.errorText ?? '';
+    const hostPort = hostPortOf(request.url());
+    // The page canceled the request, or its status has already been counted.
+    if (hostPort === null || /ABORTED|RESPONSE_CODE_FAILURE/.test(errorText)) return;
+    const unreached = errorText.includes('SOCKS') ? this.#connectErrors.get(hostPort) : undefined;
+    if (unreached !== undefined) {
+      const { side, cause } = networkCause(unreached);
+      this.reportError(side, cause, `${hostPort}: ${unreached.message}`, { stage: 'connect', address: hostPort });
+    } else if (this.#isTarget(hostPort)) {
+      this.reportError(
+        'target',
+        CAUSES.find(([pattern]) => pattern.test(errorText))?.[1] ?? 'request-failed',
+        `${redactUrl(request.url())}: ${errorText}`,
+      );
+    } else if (isTopLevelNavigation(request)) this.reportError('generator', 'target-refused', `${hostPort} is not among the run's targets`);
+  }
+
+  stepFailed(name: string, error: unknown): void {
+    if (error instanceof PageLoadError) return;
+    const example = `${name}: ${firstLineOf(error)}`;
+    if (error instanceof InvalidStepError) this.reportError('generator', error.cause, example);
+    else if (/while parsing.* selector|not a valid/.test(example)) this.reportError('generator', 'invalid-selector', example);
+    else if (error instanceof TypeError || error instanceof ReferenceError) this.reportError('generator', 'script-error', example);
+    else this.reportError('target', `step-failed:${name}`, example + this.#blockedHostsNote());
+  }
+
+  /** Errors caused by leaving are not reported. */
+  reportError(side: 'target' | 'generator', cause: string, example: string, fields?: ErrorFields): void {
+    if (this.#isOver || this.#context.leaving !== null) return;
+    if (side === 'target') this.#context.fail(cause, example, fields);
+    else this.#context.reportGeneratorError(cause, example);
+  }
+
+  end(): void {
+    this.#recordVitals();
+    this.#isOver = true;
+  }
+
+  #isTarget(hostPort: string): boolean {
+    try {
+      this.#group.admitTarget(hostPort);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  #noteRefused(hostPort: string): void {
+    if (this.#refused.size < HOSTS_MAX) this.#refused.add(hostPort);
+  }
+
+  #blockedHostsNote(): string {
+    return this.#refused.size === 0 ? '' : ` (not among the run's targets: ${[...this.#refused].slice(-HOSTS_NAMED).join(', ')})`;
+  }
+
+  #noteVital(name: string, value: number): void {
+    // TTFB is the first message from a new document.
+    if (name === 'ttfb') this.#recordVitals();
+    if (name === 'ttfb' || name === 'fcp') this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
+    else this.#vitals.set(name, Math.max(value, this.#vitals.get(name) ?? 0));
+  }
+
+  #recordVitals(): void {
+    for (const [name, value] of this.#vitals) this.#group.recorder.trend(`browser_web_vital_${name}`).record(value);
+    this.#vitals.clear();
+  }
+}
+
+function isTopLevelNavigation(request: Request): boolean {
+  try {
+    return request.isNavigationRequest() && request.frame().parentFrame() === null;
+  } catch {
+    // The navigation request of a pop-up has no frame yet.
+    return false;
+  }
+}

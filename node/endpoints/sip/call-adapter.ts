@@ -1,0 +1,168 @@
+// Adapts a SIP call to the protocol-independent `Call` interface. Stack events become listener calls, hold is a
+// re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
+
+import type { Call, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
+import type { SipIncomingCall as IncomingSipCall, SipCall, SipCallEvent, SipEventListener as SipCallListener } from '../../protocols/sip/types.ts';
+import { sipCallFailure } from './failure-cause.ts';
+import type { SipSeries } from './metrics.ts';
+import type { SdpMedia } from './sdp-media.ts';
+import { hostNameIn, withAddress } from './sdp-hostnames.ts';
+
+export class SipCallAdapter implements Call {
+  readonly direction: 'out' | 'in';
+  readonly #call: SipCall;
+  readonly #sdp: SdpMedia;
+  readonly #series: SipSeries;
+  /** Whether the peer's SDP is an answer. True for outgoing calls, and for incoming calls whose INVITE had no SDP. */
+  readonly #isLocalOffer: boolean;
+  #listener: CallListener | null = null;
+  #earlySdp: string | null = null;
+  /** Called on the final response to the pending request. */
+  #done: (() => void) | null = null;
+
+  /** `connect` places or accepts the call with the given listener. */
+  constructor(series: SipSeries, sdp: SdpMedia, isOfferOurs: boolean, connect: (onEvent: SipCallListener) => SipCall) {
+    this.#series = series;
+    this.#sdp = sdp;
+    this.#isLocalOffer = isOfferOurs;
+    this.#call = connect((event) => this.#onEvent(event));
+    this.direction = this.#call.direction;
+  }
+
+  get media() {
+    return this.#sdp.streams;
+  }
+
+  listen(listener: CallListener): void {
+    this.#listener = listener;
+  }
+
+  hold(isHeld: boolean, done: () => void): void {
+    this.#done = done;
+    this.#sdp.streams.setHeld(isHeld);
+    this.#call.reinvite(this.#sdp.offer());
+  }
+
+  sendDigit(digit: string, done: () => void): void {
+    this.info('application/dtmf-relay', `Signal=${digit}\r\nDuration=160\r\n`, done);
+  }
+
+  info(type: string, body: string, done: () => void): void {
+    this.#done = done;
+    this.#call.info(type, body);
+  }
+
+  options(done: () => void): void {
+    this.#done = done;
+    this.#call.options();
+  }
+
+  hangUp(): void {
+    this.#call.hangUp();
+  }
+
+  #onEvent(event: SipCallEvent): void {
+    const listener = this.#listener;
+    if (listener === null) return;
+    switch (event.kind) {
+      case 'trying':
+        return listener.proceeding();
+      case 'info':
+        return;
+      case 'ringing':
+        listener.ringing(event.responseMs);
+        return this.#onEarlyMedia(event, listener);
+      case 'answered':
+        listener.answered(event.atMs, event.responseMs);
+        return this.#open(event.sdp, event.atMs, listener);
+      case 'failed':
+        return this.direction === 'in' && event.cause === 'cancelled' ? listener.canceled() : listener.failed(sipCallFailure(event));
+      case 'ended':
+        if (event.responseMs !== null) this.#series.requestDuration('BYE').record(event.responseMs);
+        else if (event.by === 'local') listener.hangUpUnanswered('no response to BYE');
+        if (event.by === 'local') {
+          const { responseMs, rejectedWith } = event;
+          this.#series.requestFailed('BYE').add(responseMs === null || rejectedWith !== undefined);
+          if (rejectedWith !== undefined) listener.requestRejected(`bye-status-${rejectedWith}`, `BYE was rejected with ${rejectedWith}`);
+        }
+        return listener.ended(event.by, event.reason);
+      case 'offer': {
+        const answer = this.#sdp.answerTo(event.sdp);
+        if (answer.ok) return event.offer.answer(answer.sdp);
+        this.#reportIncompatibleMedia(`offer-${answer.reason}`, answer.detail, listener);
+        return event.offer.reject();
+      }
+      case 'response':
+        return this.#onResponse(event, listener);
+    }
+  }
+
+  /** An unusable SDP answer is ignored here. It fails the call later, when the call is answered. */
+  #onEarlyMedia({ sdp, atMs, responseMs }: Extract<SipCallEvent, { kind: 'ringing' }>, listener: CallListener): void {
+    if (sdp === null || sdp === this.#earlySdp || hostNameIn(sdp) !== null) return;
+    this.#earlySdp = sdp;
+    if (this.#sdp.applyAnswer(sdp) === null) listener.earlyMedia(atMs, responseMs);
+  }
+
+  #open(sdp: string, atMs: number, listener: CallListener): void {
+    const name = hostNameIn(sdp);
+    if (name === null) return this.#opened(sdp, atMs, listener);
+    this.#sdp.resolveHost(name).then(
+      (address) => this.#opened(withAddress(sdp, name, address), atMs, listener),
+      () => listener.unusable('dns', `cannot resolve ${name}, the media host in the SDP answer`),
+    );
+  }
+
+  #opened(sdp: string, atMs: number, listener: CallListener): void {
+    const rejection = this.#isLocalOffer ? this.#sdp.applyAnswer(sdp) : null;
+    if (rejection === null && this.#isLocalOffer) for (const kind of this.#sdp.declined) this.#series.unexpected(kind, 1);
+    if (rejection === null) listener.opened(atMs);
+    else listener.unusable(`sdp-${rejection.reason}`, rejection.detail);
+  }
+
+  /** Reports a renegotiation to unsupported media. The call continues unchanged. */
+  #reportIncompatibleMedia(cause: string, detail: string, listener: CallListener): void {
+    this.#series.unexpected(cause, 1);
+    listener.requestRejected(cause, detail);
+  }
+
+  #onResponse({ method, status, cause, sdp, responseMs }: Extract<SipCallEvent, { kind: 'response' }>, listener: CallListener): void {
+    const series = this.#series;
+    const isAccepted = status !== null && status < 300;
+    series.requestFailed(method === 'INVITE' ? 're-INVITE' : method).add(!isAccepted);
+    if (isAccepted) {
+      (method === 'INVITE' ? series.reinviteDuration : series.requestDuration(method)).record(responseMs);
+      const rejection = method === 'INVITE' && sdp !== null ? this.#sdp.applyAnswer(sdp) : null;
+      if (rejection !== null) this.#reportIncompatibleMedia(`answer-${rejection.reason}`, rejection.detail, listener);
+    } else {
+      const reason = status === null ? (cause ?? 'timeout') : `status-${status}`;
+      listener.requestRejected(`${method.toLowerCase()}-${reason}`, `in-call ${method} request`);
+    }
+    const done = this.#done;
+    this.#done = null;
+    done?.();
+  }
+}
+
+export class IncomingSipCallAdapter extends SipCallAdapter implements IncomingCall {
+  readonly #incoming: IncomingSipCall;
+  readonly #answer: string;
+
+  /** `answer` is the local SDP to send when the participant answers. */
+  constructor(series: SipSeries, sdp: SdpMedia, incoming: IncomingSipCall, answer: string) {
+    super(series, sdp, incoming.sdp === null, (onEvent) => {
+      incoming.listen(onEvent);
+      return incoming;
+    });
+    this.#incoming = incoming;
+    this.#answer = answer;
+  }
+
+  ring(): void {
+    this.#incoming.ring();
+  }
+
+  answer(): void {
+    this.#incoming.answer(this.#answer);
+  }
+}

@@ -1,0 +1,201 @@
+// Manages the SIPp processes of one group in one worker. Each endpoint occupies a call slot, and a process runs as many
+// concurrent calls as it has occupied slots. A new process starts when no slot is free for the destination. A process
+// whose last endpoint leaves finishes its calls and exits.
+
+import { createSocket } from 'node:dgram';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import type { SippDestination } from './command.ts';
+import type { SippOptions } from './options.ts';
+import type { SippExitError } from './outcome.ts';
+import { type InjectionPartition, type SippProcess, startSipp } from './process.ts';
+
+export interface SippProcessPool {
+  /** Runs one endpoint's session. Resolves when the endpoint has left. */
+  readonly runSession: (context: EndpointContext, destination: SippDestination) => Promise<void>;
+  /** Reads all statistics. */
+  readonly flush: () => void;
+  readonly close: () => Promise<void>;
+}
+
+interface Slot {
+  readonly context: EndpointContext;
+  readonly release: () => void;
+  /** Number of statistics rows when the endpoint left. A later row shows whether its call has ended. */
+  leftAtRow: number;
+}
+
+interface PooledProcess {
+  readonly key: string;
+  readonly process: SippProcess;
+  /** Occupied slots, which set the process's call limit. */
+  readonly slots: Set<Slot>;
+  /** Endpoints that have left and wait for their call to end. */
+  readonly leaving: Set<Slot>;
+  /** Occupied slots that have no answered call yet, in arrival order. */
+  readonly unjoined: Set<Slot>;
+  readonly startedMs: number;
+  answered: number;
+  /** The process accepts no more endpoints. */
+  isClosing: boolean;
+}
+
+/** Endpoints that join or leave within one interval change the call limit in a single step. */
+const POLL_MS = 200;
+/** Fraction of the grace period that SIPp may use to finish its calls before it is killed. */
+const GRACE_FRACTION = 0.9;
+
+export function createSippProcessPool(group: GroupContext<SippOptions>): SippProcessPool {
+  const { options, clock } = group;
+  const control = createSocket('udp4').unref();
+  const members = new Set<PooledProcess>();
+  let started = 0;
+  let timer: NodeJS.Timeout | null = null;
+  let isClosed = false;
+
+  const poll = (): void => {
+    for (const member of members) {
+      member.process.poll();
+      updateSlots(member);
+      if (member.process.rows() > 0 || clock.nowMs() - member.startedMs <= options.startTimeout) continue;
+      handleExit(member, {
+        side: 'generator',
+        cause: 'simulator-silent',
+        example: `no statistics within ${options.startTimeout} ms of starting`,
+      });
+      member.process.kill();
+    }
+  };
+  /** Calls made by exited processes, per partition of the injection rows. */
+  const used = new Map<number, number>();
+  const spawnProcess = (destination: SippDestination, key: string, part: Omit<InjectionPartition, 'used'>): PooledProcess => {
+    const slots = new Set<Slot>();
+    const leaving = new Set<Slot>();
+    const onFailedCall = (cause: string, answer: string | null): void =>
+      nextSlot(slots, leaving)?.context.fail(
+        cause,
+        `${answer === null ? '' : `${answer}, in response to `}a SIPp call to ${destination.server}`,
+      );
+    const process = startSipp({
+      group,
+      destination,
+      number: started++,
+      part: { ...part, used: used.get(part.index) ?? 0 },
+      control,
+      slots: () => slots.size,
+      onFailedCall,
+    });
+    const startedMs = clock.nowMs();
+    const member: PooledProcess = { key, process, slots, leaving, unjoined: new Set(), startedMs, answered: 0, isClosing: false };
+    members.add(member);
+    timer ??= setInterval(poll, POLL_MS);
+    process.ended.then((outcome) => {
+      updateSlots(member);
+      used.set(part.index, (used.get(part.index) ?? 0) + process.started());
+      handleExit(member, outcome);
+      members.delete(member);
+      if (members.size > 0 || timer === null) return;
+      clearInterval(timer);
+      timer = null;
+    });
+    return member;
+  };
+  return {
+    runSession(context, destination) {
+      const part = partitionFor(options, context);
+      const key = JSON.stringify([destination, part.index]);
+      const isFree = (member: PooledProcess): boolean =>
+        !member.isClosing && member.key === key && member.slots.size < options.endpointsPerProcess;
+      return occupySlot([...members].find(isFree) ?? spawnProcess(destination, key, part), context, clock);
+    },
+    flush: poll,
+    async close() {
+      const all = [...members];
+      for (const { process } of all) process.kill();
+      await Promise.all(all.map(({ process }) => process.ended));
+      if (!isClosed) control.close();
+      isClosed = true;
+    },
+  };
+}
+
+/** Returns the partition of injection rows for this endpoint and the others in its process. */
+function partitionFor(
+  { inject, endpointsPerProcess }: SippOptions,
+  { endpointIndex, partition }: EndpointContext,
+): Omit<InjectionPartition, 'used'> {
+  if (inject.length === 0) return { index: 0, count: 1 };
+  const { stripe, stripes, endpointsMax } = partition;
+  const processes = Math.max(1, Math.ceil(endpointsMax / endpointsPerProcess));
+  const processIndex = Math.floor(Math.floor(endpointIndex / stripes) / endpointsPerProcess) % processes;
+  return { index: stripe + stripes * processIndex, count: stripes * processes };
+}
+
+function occupySlot(member: PooledProcess, context: EndpointContext, clock: Clock): Promise<void> {
+  const { process, slots, leaving, unjoined } = member;
+  const { signal } = context;
+  return new Promise((resolve) => {
+    let deadline: TimerEntry | null = null;
+    const release = (): void => {
+      for (const set of [slots, leaving, unjoined]) set.delete(slot);
+      signal.removeEventListener('abort', leave);
+      if (deadline !== null) clock.cancel(deadline);
+      resolve();
+    };
+    const slot: Slot = { context, release, leftAtRow: 0 };
+    const leave = (): void => {
+      slots.delete(slot);
+      unjoined.delete(slot);
+      const isLast = slots.size === 0;
+      if (isLast) member.isClosing = true;
+      if (signal.reason === 'now') {
+        if (isLast && leaving.size === 0) process.kill();
+        else if (isLast) process.finish();
+        return release();
+      }
+      leaving.add(slot);
+      slot.leftAtRow = process.rows();
+      if (isLast) process.finish();
+      deadline = clock.at(clock.nowMs() + context.graceMs * GRACE_FRACTION, () => {
+        // The last endpoint stays until the process has exited.
+        if (slots.size === 0 && leaving.size === 1) process.kill();
+        else release();
+      });
+    };
+    slots.add(slot);
+    unjoined.add(slot);
+    signal.addEventListener('abort', leave, { once: true });
+  });
+}
+
+/** Picks the endpoint that reports a failed call, round robin, because calls are not tied to endpoints. */
+function nextSlot(slots: Set<Slot>, leaving: Set<Slot>): Slot | undefined {
+  const [first] = slots;
+  if (first === undefined) return leaving.values().next().value;
+  slots.delete(first);
+  slots.add(first);
+  return first;
+}
+
+/** Marks one endpoint as joined per answered call. Releases leaving endpoints once the active calls no longer exceed the occupied slots. */
+function updateSlots(member: PooledProcess): void {
+  const { process, slots, leaving, unjoined } = member;
+  const answers = process.answered() - member.answered;
+  member.answered += answers;
+  for (const slot of [...unjoined].slice(0, answers)) {
+    unjoined.delete(slot);
+    slot.context.joined();
+  }
+  if (process.active() > slots.size) return;
+  // Skips the next row, which may have been written before the endpoint left.
+  for (const slot of leaving) if (slots.size > 0 && process.rows() > slot.leftAtRow + 1) slot.release();
+}
+
+function handleExit(member: PooledProcess, outcome: SippExitError | null): void {
+  member.isClosing = true;
+  for (const { context, release } of [...member.slots, ...member.leaving]) {
+    if (outcome?.side === 'target') context.fail(outcome.cause, outcome.example);
+    else if (outcome !== null) context.reportGeneratorError(outcome.cause, outcome.example);
+    release();
+  }
+}

@@ -1,0 +1,127 @@
+// Schemas for `publish` and `subscribe`, and the media profiles, stream counts and load estimates derived from them.
+
+import { z } from 'zod';
+import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
+import { PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
+import type { AudioProfile, PublishProfile, RtcMediaKind, VideoProfile } from '../../protocols/webrtc/types.ts';
+import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
+
+export const TRACK_KINDS = ['audio', 'video'] as const;
+export const SIMULCAST_LAYERS = ['low', 'medium', 'high'] as const;
+/** Each publisher takes two m-lines, and the size of a description is limited. */
+export const PUBLISHERS_MAX = 50;
+
+const profileSchema = z.enum(Object.keys(PUBLISH_PROFILES) as PublishProfileName[]);
+
+const publishAudioSchema = z.strictObject({
+  rate: bitrateSchema.refine((bps) => bps >= 6_000 && bps <= 400_000, { message: 'must be 6kbit to 400kbit' }).optional(),
+  dtx: z.boolean().optional().describe('Discontinuous transmission: send almost nothing while silent.'),
+});
+
+const publishVideoSchema = z.strictObject({
+  codec: z.enum(['VP8', 'VP9', 'H264', 'AV1']).optional().describe('By default all codecs are offered.'),
+  rate: bitrateSchema.refine((bps) => bps >= 10_000 && bps <= 20e6, { message: 'must be 10kbit to 20Mbit' }).optional(),
+  height: z.literal([180, 360, 720, 1080]).optional().describe('Height of the largest layer.'),
+  frameRate: z.int().min(1).max(60).optional(),
+  adaptive: z.boolean().optional().describe('Lower the bitrate when the link or the server requires it.'),
+  temporalLayers: z.boolean().optional().describe('Send three temporal layers (L1T3).'),
+  keyFrameEvery: durationSchema.refine((ms) => ms >= 100, { message: 'at least 100ms' }).optional(),
+});
+
+export const publishSchema = z.union([
+  profileSchema,
+  z.strictObject({
+    profile: profileSchema.optional(),
+    audio: z.union([z.literal(false), publishAudioSchema]).optional(),
+    video: z.union([z.literal(false), publishVideoSchema]).optional(),
+  }),
+]);
+
+const publishersSchema = z.int().min(0).max(PUBLISHERS_MAX);
+
+export const subscribeSchema = z.union([
+  publishersSchema,
+  z.strictObject({
+    publishers: publishersSchema.optional(),
+    only: z.enum(TRACK_KINDS).optional(),
+    layer: z.enum(SIMULCAST_LAYERS).optional().describe('Simulcast layer to request. By default the server chooses.'),
+  }),
+]);
+
+export interface Subscription {
+  readonly publishers: number;
+  readonly kinds: readonly RtcMediaKind[];
+  /** Simulcast layer, where 0 is the smallest. */
+  readonly layer: number | undefined;
+}
+
+const CAMERA = PUBLISH_PROFILES['camera-360p'];
+
+export function publishProfileOf(configured: z.output<typeof publishSchema> | undefined, fallback: PublishProfileName): PublishProfile {
+  if (typeof configured !== 'object') return PUBLISH_PROFILES[configured ?? fallback];
+  const { audio, video }: PublishProfile = PUBLISH_PROFILES[configured.profile ?? fallback];
+  return {
+    audio: configured.audio === undefined ? audio : audioOf(configured.audio, audio ?? CAMERA.audio),
+    video: configured.video === undefined ? video : videoOf(configured.video, video ?? CAMERA.video),
+  };
+}
+
+const audioOf = (configured: z.output<typeof publishAudioSchema> | false, base: AudioProfile): AudioProfile | null =>
+  configured === false ? null : { rateBps: configured.rate ?? base.rateBps, hasDtx: configured.dtx ?? base.hasDtx };
+
+function videoOf(configured: z.output<typeof publishVideoSchema> | false, base: VideoProfile): VideoProfile | null {
+  if (configured === false) return null;
+  const largest = base.layers.reduce((_, layer) => layer);
+  const { height = largest.height, rate = largest.rateBps } = configured;
+  const smaller = base.layers.slice(0, -1).filter((layer) => layer.height < height);
+  return {
+    codecs: configured.codec === undefined ? base.codecs : [configured.codec],
+    layers: [
+      ...smaller.map((layer) => ({ ...layer, rateBps: Math.round((layer.rateBps * rate) / largest.rateBps) })),
+      { height, rateBps: rate },
+    ],
+    framesPerSecond: configured.frameRate ?? base.framesPerSecond,
+    isLayered: configured.temporalLayers ?? base.isLayered,
+    keyEveryMs: configured.keyFrameEvery ?? base.keyEveryMs,
+    isAdaptive: configured.adaptive ?? base.isAdaptive,
+  };
+}
+
+export function subscriptionOf(configured: z.output<typeof subscribeSchema> | undefined, fallback: number): Subscription {
+  if (typeof configured !== 'object') return { publishers: configured ?? fallback, kinds: TRACK_KINDS, layer: undefined };
+  const { publishers = fallback, only, layer } = configured;
+  return {
+    publishers,
+    kinds: only === undefined ? TRACK_KINDS : [only],
+    layer: layer === undefined ? undefined : SIMULCAST_LAYERS.indexOf(layer),
+  };
+}
+
+export const publishedKindsOf = (profile: PublishProfile): RtcMediaKind[] => TRACK_KINDS.filter((kind) => profile[kind] !== null);
+
+export const receiveCountsOf = ({ publishers, kinds }: Pick<Subscription, 'publishers' | 'kinds'>): Record<RtcMediaKind, number> => ({
+  audio: kinds.includes('audio') ? publishers : 0,
+  video: kinds.includes('video') ? publishers : 0,
+});
+
+const AUDIO_PACKETS_PER_S = 50;
+/** IP, UDP, RTP with its extensions, SRTP. */
+const HEADER_BYTES = 70;
+
+/** Packets per second for each layer. */
+const videoPackets = (video: VideoProfile | null): number[] =>
+  video?.layers.map(({ rateBps }) => video.framesPerSecond * Math.ceil(rateBps / 8 / video.framesPerSecond / VIDEO_PAYLOAD_BYTES)) ?? [];
+
+export const packetsSentPerS = ({ audio, video }: PublishProfile): number =>
+  videoPackets(video).reduce((sum, packets) => sum + packets, audio === null ? 0 : AUDIO_PACKETS_PER_S);
+
+/** Assumes that other participants publish the same profile. For a viewer, assumes 720p simulcast. */
+export function packetsReceivedPerS(sends: PublishProfile, subscription: Subscription): number {
+  const layers = videoPackets((publishedKindsOf(sends).length === 0 ? PUBLISH_PROFILES['camera-720p-simulcast'] : sends).video);
+  const { audio, video } = receiveCountsOf(subscription);
+  return audio * AUDIO_PACKETS_PER_S + video * (layers.at(subscription.layer ?? -1) ?? layers.at(-1) ?? 0);
+}
+
+export const sentBps = (sends: PublishProfile): number =>
+  (sends.video?.layers ?? []).reduce((sum, { rateBps }) => sum + rateBps, sends.audio?.rateBps ?? 0) +
+  packetsSentPerS(sends) * HEADER_BYTES * 8;

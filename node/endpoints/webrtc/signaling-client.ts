@@ -1,0 +1,279 @@
+// The signaling I/O of one visit: HTTP requests, a WebSocket, pending requests on it, and timers. Every request has a
+// timeout and is measured by name, and failures throw a `VisitError`. close() cancels everything, so signaling
+// implementations need no cleanup.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { ReportError } from '../../base/error-fields.ts';
+import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
+import { HttpSession, type HttpSessionContext } from '../../protocols/http/http-session.ts';
+import { HttpClient } from '../../protocols/http/client.ts';
+import { describeResponse, requestErrorOf } from '../../protocols/http/request-error.ts';
+import { type CookieJar, withCookies } from '../../protocols/http/cookies.ts';
+import { cookieSecrets } from '../../protocols/http/excerpt.ts';
+import type { ConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { retryAfterMs } from '../../protocols/http/retry-after.ts';
+import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
+import type { HttpRequest, HttpResponse } from '../../protocols/http/types.ts';
+import { splitUrl } from '../../protocols/http/url.ts';
+import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
+import { connectorFor } from '../../protocols/websocket/connect.ts';
+import type { WebSocketConnection, WebSocketListener } from '../../protocols/websocket/connection.ts';
+import { VisitError, type VisitFailure, visitGeneratorError, visitTargetError } from './visit-error.ts';
+import type { VisitSeries } from './metrics.ts';
+
+export interface SignalingClientGroup {
+  readonly clock: Clock;
+  readonly transport: HttpTransport;
+  readonly link: ConnectionSettings;
+  readonly series: VisitSeries;
+  readonly timeoutMs: number;
+  readonly admitTarget: (url: string) => void;
+}
+
+export interface SignalingClientInit {
+  readonly context: HttpSessionContext;
+  /** Values captured by the `before` calls. */
+  readonly captured: TemplateValues;
+  readonly cookies: CookieJar;
+  /** Receives any error thrown inside `attempt`. */
+  readonly onError: (error: unknown) => void;
+}
+
+export interface SignalingSocketOptions {
+  readonly url: string;
+  /** Alternating names and values. */
+  readonly headers?: readonly string[];
+  readonly subprotocols?: readonly string[];
+  /** May throw a `VisitError`. `data` is valid only during the call. */
+  readonly onMessage: (data: Buffer) => void;
+}
+
+/** A request that awaits its response. Only the first call of `resolve` or `reject` takes effect. */
+export interface PendingRequest<Answer> {
+  readonly response: Promise<Answer>;
+  readonly resolve: (answer: Answer) => void;
+  readonly reject: (fault: VisitError) => void;
+}
+
+/** Large enough for the participant list of a room of thousands, which arrives in one message. */
+const MESSAGE_BYTES_MAX = 4 * 1024 * 1024;
+/** Limits memory if the server sends requests faster than they can be handled. */
+const QUEUED_MAX = 256;
+
+export class SignalingClient {
+  readonly #group: SignalingClientGroup;
+  readonly #init: SignalingClientInit;
+  readonly #timers = new Set<TimerEntry>();
+  /** Names of pending requests, keyed by their cancel function. */
+  readonly #pending = new Map<() => void, string>();
+  #socket: WebSocketConnection | null = null;
+  #queue: Promise<void> = Promise.resolve();
+  #queued = 0;
+  #isEnding = false;
+  #isClosed = false;
+
+  constructor(group: SignalingClientGroup, init: SignalingClientInit) {
+    this.#group = group;
+    this.#init = init;
+  }
+
+  /** Name of the oldest pending request. */
+  get oldestPendingRequest(): string | undefined {
+    return this.#pending.values().next().value;
+  }
+
+  get isConnected(): boolean {
+    return this.#socket?.isOpen === true;
+  }
+
+  get values(): TemplateValues {
+    return { ...this.#init.context.values, ...this.#init.captured };
+  }
+
+  isTarget(origin: string): boolean {
+    return this.#group.transport.isAdmitted(origin);
+  }
+
+  render(template: Template, own?: TemplateValues): string {
+    const text = template.constant ?? template.render(this.values, own);
+    if (text === undefined)
+      throw visitGeneratorError('cannot-render', `no value for ${missingNames(template, this.values, own).join(', ')}`);
+    return text;
+  }
+
+  /** Runs an action and passes any error to `onError`. Never rejects. */
+  async attempt(action: () => unknown): Promise<void> {
+    try {
+      if (!this.#isClosed) await action();
+    } catch (error) {
+      this.#init.onError(error);
+    }
+  }
+
+  /** Like `attempt`, but waits for previously queued actions, so that negotiations never overlap. */
+  queue(action: () => unknown): void {
+    if (++this.#queued > QUEUED_MAX)
+      return this.#init.onError(visitTargetError('signalling-flood', `more than ${QUEUED_MAX} signaling messages are queued`));
+    this.#queue = this.#queue.then(() => {
+      this.#queued--;
+      return this.#isEnding ? undefined : this.attempt(action);
+    });
+  }
+
+  at(atMs: number, action: () => unknown): void {
+    if (this.#isClosed || this.#isEnding) return;
+    const entry = this.#group.clock.at(atMs, () => {
+      this.#timers.delete(entry);
+      void this.attempt(action);
+    });
+    this.#timers.add(entry);
+  }
+
+  /** Repeats an action, pausing before each run. */
+  every(pauseMs: number, action: () => unknown): void {
+    this.at(this.#group.clock.nowMs() + pauseMs, async () => {
+      await action();
+      this.every(pauseMs, action);
+    });
+  }
+
+  /** Schedules a final action. It cancels all scheduled actions and blocks new ones. */
+  finishAt(atMs: number, action: () => unknown): void {
+    this.#stopTimers();
+    this.at(atMs, action);
+    this.#isEnding = true;
+  }
+
+  #stopTimers(): void {
+    for (const entry of this.#timers) this.#group.clock.cancel(entry);
+    this.#timers.clear();
+  }
+
+  /** Tracks a request that was just sent and whose response will arrive as a message. */
+  expectResponse<Answer = void>(name: string): PendingRequest<Answer> {
+    const { clock, series, timeoutMs } = this.#group;
+    const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+    const sentMs = clock.nowMs();
+    const settle = (hasFailed: boolean): void => {
+      clock.cancel(limit);
+      if (this.#pending.delete(cancel) && !this.#isClosed) series.request(name, hasFailed ? null : clock.nowMs() - sentMs, hasFailed);
+    };
+    const refuse = (fault: VisitError): void => {
+      settle(true);
+      reject(fault);
+    };
+    const cancel = (): void => refuse(new VisitError(null));
+    this.#trackPending(name, cancel);
+    const limit = clock.at(sentMs + timeoutMs, () => refuse(visitTargetError('timeout', `${name}: no response within ${timeoutMs} ms`)));
+    // The caller may fail for another reason before it awaits the promise.
+    promise.catch(() => {});
+    return {
+      response: promise,
+      reject: refuse,
+      resolve(answer) {
+        settle(false);
+        resolve(answer);
+      },
+    };
+  }
+
+  async request(name: string, request: HttpRequest, isExpected: (answer: HttpResponse) => boolean): Promise<HttpResponse> {
+    const { transport, clock, series, timeoutMs } = this.#group;
+    const client = new HttpClient({ transport, cookies: this.#init.cookies, observer: null });
+    const answer = await this.#runRequest(name, client, () =>
+      client.send(request, clock.nowMs(), { timeoutMs, redirectsMax: 0, body: 'text' }),
+    );
+    if (answer.ended === 'refused')
+      throw visitGeneratorError('target-refused', `${name}: ${request.origin} is not among the run's targets`);
+    const isAnswered = answer.ended === 'answered';
+    const hasFailed = !isAnswered || !isExpected(answer);
+    series.request(name, isAnswered ? answer.endMs - answer.dueMs : null, hasFailed);
+    if (!hasFailed) return answer;
+    const complaint = requestErrorOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
+    const fields = isAnswered ? { ...complaint.fields, stage: 'signaling' as const } : complaint.fields;
+    throw new VisitError({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
+  }
+
+  /** Performs an HTTP call from the scenario. Resolves to the captured values. */
+  async call(call: CompiledRequest, own: TemplateValues): Promise<TemplateValues> {
+    const { transport, clock } = this.#group;
+    const { context, cookies } = this.#init;
+    const failures: VisitFailure[] = [];
+    const noting =
+      (side: VisitFailure['side']): ReportError =>
+      (cause, example, fields) =>
+        void failures.push({ side, cause, example, fields });
+    const values = { ...this.values, ...own };
+    const caller = new HttpSession(
+      transport,
+      { values, rng: context.rng, signal: context.signal, fail: noting('target'), reportGeneratorError: noting('generator') },
+      cookies,
+    );
+    const outcome = await this.#runRequest(call.name, caller, () => caller.perform(call, clock.nowMs()));
+    const [first] = failures;
+    if (outcome !== 'ok') throw new VisitError(first === undefined ? null : { ...first, retryAfterMs: caller.retryAfterMs });
+    for (const { cause, example, fields } of failures) context.fail(cause, example, fields);
+    return caller.captured;
+  }
+
+  /** Opens the visit's single WebSocket. Its closing is reported as an error. */
+  connect({ url, headers = [], subprotocols = [], onMessage }: SignalingSocketOptions): Promise<void> {
+    const { clock, link, timeoutMs, admitTarget, transport } = this.#group;
+    const { cookies, onError } = this.#init;
+    const opening = this.expectResponse('connect');
+    const listener: WebSocketListener = {
+      onOpen: () => opening.resolve(),
+      onRefused: (refusal) => opening.reject(new VisitError(refusal)),
+      onMessage: (data) => void this.attempt(() => onMessage(data)),
+      onPong() {},
+      onClosed: ({ code, example, fields }) => onError(visitTargetError(`closed-${code}`, `signaling connection ${example}`, fields)),
+    };
+    const options = { connectTimeout: timeoutMs, messageBytesMax: MESSAGE_BYTES_MAX };
+    const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
+    try {
+      admitTarget(url);
+      const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+      this.#socket = connect({ url, headers: withCookies(headers, place, cookies, clock.nowMs()) }, listener);
+    } catch (error) {
+      const { name, message } = error as Error;
+      opening.reject(visitGeneratorError(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));
+    }
+    return opening.response;
+  }
+
+  send(data: string | Buffer): void {
+    const socket = this.#socket;
+    if (!socket?.isOpen) return;
+    if (socket.bufferedBytes > MESSAGE_BYTES_MAX)
+      this.#init.onError(visitTargetError('signalling-blocked', 'the server has stopped reading from the signaling connection'));
+    else socket.send(data);
+  }
+
+  /** Closes the WebSocket gracefully. `onError` is called when the server confirms. */
+  disconnect(): void {
+    this.#socket?.close(1000);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#stopTimers();
+    for (const cancel of this.#pending.keys()) cancel();
+    this.#socket?.destroy();
+    this.#socket = null;
+  }
+
+  #trackPending(name: string, cancel: () => void): void {
+    if (this.#isClosed) throw new VisitError(null);
+    this.#pending.set(cancel, name);
+  }
+
+  async #runRequest<Outcome>(name: string, client: HttpClient | HttpSession, send: () => Promise<Outcome>): Promise<Outcome> {
+    const cancel = (): void => client.leaveBy(this.#group.clock.nowMs());
+    this.#trackPending(name, cancel);
+    const outcome = await send();
+    this.#pending.delete(cancel);
+    client.release();
+    if (this.#isClosed) throw new VisitError(null);
+    return outcome;
+  }
+}

@@ -1,0 +1,70 @@
+// Schedules speaker turns. Turns are counted from the start of the run and rotate through the names that the server
+// reports, so participants on different machines agree without coordination. Each participant measures its own speaker
+// switch, from when it starts talking until the server reports it, which needs only one clock.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Peer } from '../../protocols/webrtc/types.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
+import type { SignalingClient } from './signaling-client.ts';
+import type { VisitSeries } from './metrics.ts';
+
+/** The parts of a visit that speaker turns and data messages use. */
+export interface VisitContext {
+  readonly name: string;
+  readonly dialogue: Pick<SignalingClient, 'at'>;
+  readonly context: Pick<EndpointContext, 'runStartMs' | 'rng' | 'fail'>;
+  readonly clock: Clock;
+  readonly series: VisitSeries;
+}
+
+interface TurnsOptions {
+  readonly every: number;
+  readonly share: number;
+}
+
+/** `talkers` may or may not include `name`. */
+export function isTurnOf(name: string, talkers: readonly string[], turn: number): boolean {
+  const others = talkers.filter((other) => other !== name);
+  return turn % (others.length + 1) === others.filter((other) => other < name).length;
+}
+
+export class SpeakerTurns {
+  /** The participant's name on the server. */
+  name: string;
+  /** Returns the names of participants with a microphone. Null if the server does not report them. */
+  talkers: (() => readonly string[]) | null = null;
+  readonly #options: TurnsOptions;
+  readonly #visit: VisitContext;
+  #isTalking = true;
+  /** When the participant started talking, until the server reports it. */
+  #talkStartMs: number | null = null;
+
+  constructor(options: TurnsOptions, parts: VisitContext) {
+    this.name = parts.name;
+    this.#options = options;
+    this.#visit = parts;
+  }
+
+  begin(peer: Pick<Peer, 'setTalking'>): void {
+    const { clock, context } = this.#visit;
+    this.#startTurn(Math.floor((clock.nowMs() - context.runStartMs) / this.#options.every), peer);
+  }
+
+  /** Called when the server reports this participant as the active speaker. */
+  onActiveSpeaker(): void {
+    const { series, clock } = this.#visit;
+    if (this.#talkStartMs !== null) series.speakerSwitch.record(clock.nowMs() - this.#talkStartMs);
+    this.#talkStartMs = null;
+  }
+
+  #startTurn(turn: number, peer: Pick<Peer, 'setTalking'>): void {
+    const { dialogue, context, clock } = this.#visit;
+    const isOwn = this.talkers === null ? context.rng.float() < this.#options.share : isTurnOf(this.name, this.talkers(), turn);
+    if (isOwn !== this.#isTalking) {
+      this.#isTalking = isOwn;
+      this.#talkStartMs = isOwn ? clock.nowMs() : null;
+      peer.setTalking(isOwn);
+    }
+    dialogue.at(context.runStartMs + (turn + 1) * this.#options.every, () => this.#startTurn(turn + 1, peer));
+  }
+}

@@ -1,0 +1,83 @@
+// A node's side of fault injection: which dispatches it executes, which it rejects, and when it heals early. A fault
+// starts at most once, on time, under a valid lease and while the load is running. It is healed when the lease or the
+// load ends, or on the operator's command.
+
+import { hasSwarmTime } from '../../core/clock.ts';
+import type { NodeState } from '../../core/state.ts';
+import { faultLeaseUntilMs } from '../../core/view.ts';
+import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
+import { isFaultTarget, peerContextOf } from './host-selection.ts';
+import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
+import type { FaultDispatch } from './log-messages.ts';
+
+/** A dispatch that arrives later than this after its start time is rejected, because the fault would occur unexpectedly. */
+const LATE_MS_MAX = 5000;
+
+/** State of this process only. A restarted process begins with none. */
+export interface FaultAssignments {
+  readonly taken: Set<string>;
+  /** By injection ID: the names of the faults that were passed to the executor and not yet ordered to heal. */
+  readonly open: Map<string, string>;
+  readonly heals: Set<string>;
+}
+
+export const createFaultAssignments = (): FaultAssignments => ({ taken: new Set(), open: new Map(), heals: new Set() });
+
+export type FaultAction =
+  | { readonly do: 'carry-out'; readonly task: FaultTask }
+  | { readonly do: 'heal'; readonly id: string; readonly why: string }
+  | { readonly do: 'tell'; readonly id: string; readonly outcome: FaultOutcome };
+
+const BY_OPERATOR = 'the operator requested healing';
+
+function stopReason({ chain, leave }: NodeState): string | null {
+  if (leave !== 'no') return 'this node is leaving';
+  return chain.phase === 'running' ? null : 'the load has ended';
+}
+
+function rejectionReason(state: NodeState, record: InjectionRecord, lateMs: number, nowMs: number): string | null {
+  const { config, coordinator } = state;
+  const isTarget = record.fault.actor === 'coordinator' ? coordinator?.node === config.self : isFaultTarget(record.fault, config);
+  if (!isTarget) return "this node does not match the fault's host selection";
+  if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(record, heal))) return BY_OPERATOR;
+  if (lateMs > Math.min(LATE_MS_MAX, record.fault.forMs || LATE_MS_MAX))
+    return `this node received the dispatch ${Math.ceil(lateMs / 1000)} s too late`;
+  return stopReason(state) ?? (nowMs < faultLeaseUntilMs(state) ? null : 'this node has lost contact with the coordinator');
+}
+
+function acceptDispatch(state: NodeState, record: InjectionRecord, dispatch: FaultDispatch, nowMs: number): FaultAction[] {
+  const { id, fault } = record;
+  const before = record.nodes.get(state.config.self)?.at(-1)?.outcome.is;
+  // Applied by an earlier process of this node. A node starts only after its journal has been healed.
+  if (before === 'applied') return [{ do: 'tell', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
+  if (before !== undefined) return [];
+  const atMs = dispatch.atSwarmMs - state.clock.offsetMs;
+  const why = rejectionReason(state, record, nowMs - atMs, nowMs);
+  if (why !== null) return [{ do: 'tell', id, outcome: { is: 'refused', why } }];
+  return [{ do: 'carry-out', task: { id, fault, atMs, seed: dispatch.seed, peerContext: peerContextOf(state) } }];
+}
+
+function dueHeals(state: NodeState, { open, heals }: FaultAssignments): FaultAction[] {
+  const fresh = [...faultStateOf(state).heals].filter(([id]) => !heals.has(id));
+  for (const [id] of fresh) heals.add(id);
+  return [...open].flatMap(([id, name]): FaultAction[] => {
+    const why = fresh.some(([, heal]) => (heal.name ?? name) === name) ? BY_OPERATOR : stopReason(state);
+    if (why === null) return [];
+    open.delete(id);
+    return [{ do: 'heal', id, why }];
+  });
+}
+
+/** Returns the actions that have become due since the last call. `nowMs` is on the node's own clock. */
+export function dueFaultActions(state: NodeState, assignments: FaultAssignments, nowMs: number): FaultAction[] {
+  const due = dueHeals(state, assignments);
+  if (!hasSwarmTime(state.clock)) return due;
+  for (const record of faultStateOf(state).injections.values()) {
+    if (record.dispatch === null || !record.nodes.has(state.config.self) || assignments.taken.has(record.id)) continue;
+    assignments.taken.add(record.id);
+    const taken = acceptDispatch(state, record, record.dispatch, nowMs);
+    if (taken[0]?.do === 'carry-out') assignments.open.set(record.id, record.fault.name);
+    due.push(...taken);
+  }
+  return due;
+}

@@ -1,0 +1,165 @@
+// The coordinator's side of fault scheduling. It decides which fault is due, whether the steady state allows it to
+// start, whether the target recovered, and whether a search continues. It works from the replicated log, so a new
+// coordinator resumes where the previous one stopped. Faults are dispatched slightly ahead, for one instant of swarm
+// time, so that all hosts act together.
+
+import { hashString } from '../../base/rng.ts';
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import { type FaultSchedule, type PlannedFault, pickCount } from '../../plan/fault-types.ts';
+import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
+import { formatFaultHosts, matchingNodes, rejectionBy } from './host-selection.ts';
+import { injectionEndMs, injectionOf, wasApplied } from './injections.ts';
+import { type RecentEvaluations, type RecentThresholdResult, type SwarmInterval, WINDOW_LAG_MS } from './recent-thresholds.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { FaultDispatch, RecoveryReport } from './log-messages.ts';
+
+/** Time for a dispatch to reach the hosts, and for them to journal the undo and start the watchdog. */
+export const DISPATCH_LEAD_MS = 2000;
+/** Maximum interval between scheduling passes. Faults are dispatched this much earlier so that they are not late. */
+export const DISPATCH_INTERVAL_MS = 1000;
+/** Time that a new coordinator needs to receive the windows of the last seconds. */
+const GATHER_MS = 10_000;
+
+export interface DispatcherContext {
+  readonly state: NodeState;
+  readonly faultSchedule: FaultSchedule;
+  readonly seed: number;
+  readonly durationMs: number;
+  /**
+   * By fault name: the time at which the thresholds that it waits for were met. This is not in the log, so a new
+   * coordinator waits for them again.
+   */
+  readonly heldSinceMs: Map<string, number>;
+}
+
+/** All times are swarm time. */
+interface SchedulingPass extends DispatcherContext, RecentEvaluations {
+  readonly nowMs: number;
+  readonly t0Ms: number;
+  readonly term: number;
+  /** True while missing samples are still expected and do not indicate a failure. */
+  readonly isEarly: boolean;
+}
+
+const seedOf = ({ seed }: SchedulingPass, { fault }: InjectionRecord): number => hashString(fault.name, seed);
+
+/** Nodes that have rejected the fault are selected last. */
+function candidates(pass: SchedulingPass, record: InjectionRecord): NodeId[] {
+  const hasRejected = (node: NodeId): number => Number(rejectionBy(pass.state, node, record.fault) !== undefined);
+  return matchingNodes(pass.state, record.fault, seedOf(pass, record)).sort((a, b) => hasRejected(a) - hasRejected(b));
+}
+
+function dispatchOf(pass: SchedulingPass, record: InjectionRecord, dueMs: number, unsteady: string | null, hostsMore = 0): FaultDispatch {
+  const { id, fault } = record;
+  const all = candidates(pass, record);
+  const nobody: Injection['skipped'] =
+    all.length > 0 ? null : { cause: 'nobody', why: `there is no ${formatFaultHosts(fault, fault.where)}` };
+  const skipped: Injection['skipped'] = unsteady === null ? nobody : { cause: 'unsteady', why: unsteady };
+  const nodes = skipped === null ? all.slice(0, pickCount(fault.pick, all.length) + hostsMore) : [];
+  const atSwarmMs = Math.round(Math.max(dueMs, pass.nowMs + DISPATCH_LEAD_MS));
+  return { say: 'cue', term: pass.term, id, atSwarmMs, nodes, seed: seedOf(pass, record), skipped };
+}
+
+/** Returns when a round ended, including the wait for the steady state, or null if it has not ended. */
+function roundEndMs({ state, faultSchedule }: SchedulingPass, record: InjectionRecord): number | null {
+  const play = injectionOf(state, record);
+  return faultSchedule.steady.length > 0 && wasApplied(play) ? (play.settled?.atSwarmMs ?? null) : injectionEndMs(play);
+}
+
+/**
+ * A search ends when it finds the breaking point, reaches its limit or the end of the run, or when a round is
+ * disturbed, for example by a heal command.
+ */
+function shouldContinueSearch(pass: SchedulingPass, { search }: PlannedFault, last: InjectionRecord, next: InjectionRecord): boolean {
+  const { state, faultSchedule, nowMs, t0Ms, durationMs } = pass;
+  const isWhole = injectionOf(state, last).hosts.every((host) => host.state === 'healed');
+  if (last.settled?.isSteady !== true || !isWhole) return false;
+  if ([...faultStateOf(state).heals.values()].some((heal) => isHealedBy(last, heal))) return false;
+  if (nowMs + DISPATCH_LEAD_MS + next.fault.forMs + faultSchedule.steadyOverMs + WINDOW_LAG_MS > t0Ms + durationMs) return false;
+  return search?.grow !== 'hosts' || last.nodes.size < pickCount(search.pickMax, candidates(pass, next).length);
+}
+
+/** Returns the round that was dispatched last and the one that may be dispatched next. */
+function roundsOf(pass: SchedulingPass, fault: PlannedFault): { last: InjectionRecord | undefined; next: InjectionRecord | undefined } {
+  const records = faultStateOf(pass.state).planned.get(fault.name) ?? [];
+  const index = records.findLastIndex(({ dispatch }) => dispatch !== null);
+  const [last, next] = [records[index], records[index + 1]];
+  return { last, next: last === undefined || next === undefined || shouldContinueSearch(pass, fault, last, next) ? next : undefined };
+}
+
+function firstDueMs(pass: SchedulingPass, { name, when }: PlannedFault): number | null {
+  const { faultSchedule, heldSinceMs, t0Ms } = pass;
+  if (when.kind === 'at') return t0Ms + when.atMs;
+  if (when.kind === 'after-thresholds') {
+    const isNew = !heldSinceMs.has(name) && pass.fromMs > t0Ms && pass.triggers.get(name)?.violation === null;
+    if (isNew) heldSinceMs.set(name, pass.nowMs);
+    const sinceMs = heldSinceMs.get(name);
+    return sinceMs === undefined ? null : sinceMs + when.waitMs;
+  }
+  const before = faultSchedule.faults.find((other) => other.name === when.fault);
+  const rounds = before === undefined ? null : roundsOf(pass, before);
+  const endedMs = rounds?.last === undefined || rounds.next !== undefined ? null : roundEndMs(pass, rounds.last);
+  return endedMs === null ? null : endedMs + when.waitMs;
+}
+
+function maybeDispatch(pass: SchedulingPass, fault: PlannedFault): FaultDispatch[] {
+  const { last, next } = roundsOf(pass, fault);
+  if (next === undefined) return [];
+  const dueMs = last === undefined ? firstDueMs(pass, fault) : pass.nowMs;
+  if (dueMs === null || dueMs > pass.nowMs + DISPATCH_LEAD_MS + DISPATCH_INTERVAL_MS) return [];
+  const { violation } = pass.steady;
+  if (violation !== null && pass.isEarly) return [];
+  return [dispatchOf(pass, next, dueMs, violation, fault.search?.grow === 'hosts' ? (next.round ?? 1) - 1 : 0)];
+}
+
+const NOT_OBSERVED: RecentThresholdResult = {
+  violation: 'the load ended before recovery could be observed: make the run longer',
+  hasNoSamples: true,
+};
+
+/** Evaluates recovery using only the seconds after healing. The last evaluation is at the end of the run. */
+function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[] {
+  const { state, faultSchedule, fromMs, term } = pass;
+  const { last } = roundsOf(pass, fault);
+  if (last === undefined || last.settled !== null || faultSchedule.steady.length === 0) return [];
+  const play = injectionOf(state, last);
+  const endMs = injectionEndMs(play) ?? Number.POSITIVE_INFINITY;
+  const isOver = state.chain.endReason === 'completed';
+  // The later rounds of a search are not required to recover.
+  if (!wasApplied(play) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
+  const { violation, hasNoSamples } = fromMs < endMs ? NOT_OBSERVED : pass.steady;
+  const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
+  if (violation !== null && !isLast) return [];
+  return [{ say: 'settled', term, id: last.id, isSteady: violation === null, atSwarmMs: Math.round(fromMs), why: violation ?? '' }];
+}
+
+/** Returns the most recent interval for which all windows have arrived. */
+export function evaluationInterval({ steadyOverMs }: FaultSchedule, t0Ms: number, nowMs: number): SwarmInterval {
+  const untilMs = nowMs - WINDOW_LAG_MS;
+  return { fromMs: Math.max(t0Ms, untilMs - steadyOverMs), untilMs };
+}
+
+/** Returns the messages that the acting coordinator must append now. It returns the same ones until they are in the log. */
+export function scheduleFaults(
+  context: DispatcherContext,
+  evaluations: RecentEvaluations,
+  nowMs: number,
+): (FaultDispatch | RecoveryReport)[] {
+  const { state, faultSchedule } = context;
+  const { leader, chain, clock } = state;
+  const t0Ms = chain.t0SwarmMs;
+  if (leader === null || t0Ms === null || chain.phase === 'sealed') return [];
+  const ledSinceMs = leader.sinceMs + clock.offsetMs;
+  const isEarly = evaluations.fromMs === t0Ms || (ledSinceMs > t0Ms && evaluations.untilMs + WINDOW_LAG_MS < ledSinceMs + GATHER_MS);
+  const pass: SchedulingPass = { ...context, ...evaluations, nowMs, t0Ms, term: leader.term, isEarly };
+  const settled = faultSchedule.faults.flatMap((fault) => maybeSettle(pass, fault));
+  if (chain.phase !== 'running') return settled;
+  const records = [...faultStateOf(state).injections.values()];
+  const manual = records
+    .filter(({ isByHand, dispatch }) => isByHand && dispatch === null)
+    .map((record) => dispatchOf(pass, record, nowMs, null));
+  // No further faults are scheduled automatically while one could not be healed.
+  const isStuck = records.some(({ nodes }) => [...nodes.values()].some((reports) => reports.at(-1)?.outcome.is === 'stuck'));
+  return [...settled, ...manual, ...(isStuck ? [] : faultSchedule.faults.flatMap((fault) => maybeDispatch(pass, fault)))];
+}

@@ -1,0 +1,22 @@
+// The interface between the pure fault scheduler (Goblin) and the components that apply faults: to a scout's host, to
+// the endpoints' links, or to the node itself.
+
+import type { Fault } from '../../plan/fault-types.ts';
+import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
+
+/** Applies faults on one node. No method throws or rejects. */
+export interface FaultExecutor {
+  /** Returns why this node would reject the fault, with a hint, or null if it would accept it. Changes nothing. */
+  preflight(fault: Fault, peers: PeerContext): Promise<string | null>;
+  /**
+   * Applies the fault. Reports `refused` or `stuck`, or else `applied` followed by `healed` or `stuck`, each with its
+   * time on the monotonic clock.
+   */
+  apply(task: FaultTask, onOutcome: (outcome: FaultOutcome, atMs: number) => void): void;
+  /** Heals a fault early. A fault that has not been applied yet is reported as refused. */
+  heal(id: string, why: string): void;
+  /** Extends the lease: faults may last until this time on the monotonic clock. Called for each response from the coordinator. */
+  renew(untilMs: number): void;
+  /** Heals all faults. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,146 @@
+// Derives the state of all faults from the replicated log, and caches it until the log changes. Authorization is
+// enforced here (P7): a fault must be signed by the operator for this run, a dispatch refers to it only by ID and must
+// come from the coordinator elected for its term, and a node's outcome counts only if that node was dispatched. A
+// coordinator can therefore choose times and hosts, but nothing else.
+
+import { hash } from 'node:crypto';
+import { compareEntries } from '../../core/facts.ts';
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import { FAULT_LIMITS, type Fault, type FaultSearch, type PlannedFault } from '../../plan/fault-types.ts';
+import { whenText } from '../../plan/fault-format.ts';
+import type { FaultCommand } from '../../core/fault-injection.ts';
+import {
+  type FaultDispatch,
+  isFaultCommand,
+  isFaultMessage,
+  type OutcomeReport,
+  type PreflightReport,
+  type RecoveryReport,
+} from './log-messages.ts';
+
+/** One permitted injection of a fault. */
+export interface InjectionRecord {
+  readonly id: string;
+  /** The fault, with the duration of this round. */
+  readonly fault: Fault;
+  readonly round: number | null;
+  readonly when: string;
+  readonly isByHand: boolean;
+  /** Lamport time of the manual command, or else of the dispatch. A later heal command prevents the injection from starting. */
+  lamport: number;
+  dispatch: FaultDispatch | null;
+  /** The outcomes that each dispatched node has reported, in order. A new coordinator that missed the dispatch may have added nodes. */
+  readonly nodes: Map<NodeId, OutcomeReport[]>;
+  settled: RecoveryReport | null;
+}
+
+export interface HealCommand {
+  readonly name: string | null;
+  readonly lamport: number;
+}
+
+export interface FaultState {
+  /** The scenario's faults by name, each with its rounds. */
+  readonly planned: Map<string, readonly InjectionRecord[]>;
+  readonly injections: Map<string, InjectionRecord>;
+  readonly heals: Map<string, HealCommand>;
+  readonly addresses: Map<NodeId, readonly string[]>;
+  readonly preflightReports: Map<NodeId, PreflightReport>;
+}
+
+/** Returns the command that the operator signs to permit a fault of the scenario. */
+export function permitCommandOf({ name, type, options, text, actor, where, pick, forMs, search, when }: PlannedFault): FaultCommand {
+  return { do: 'permit', fault: { name, type, options, text, actor, where, pick, forMs }, search, when: whenText({ when }) };
+}
+
+export const isHealedBy = (record: InjectionRecord, { name, lamport }: HealCommand): boolean =>
+  (name === null || name === record.fault.name) && lamport > record.lamport;
+
+function roundDurations({ forMs }: Fault, search: FaultSearch | null): number[] {
+  if (search === null) return [forMs];
+  const all = Array.from({ length: FAULT_LIMITS.roundsMax }, () => forMs);
+  return search.grow === 'hosts' ? all : [...new Set(all.map((ms, index) => Math.min(search.forMsMax, ms * 2 ** index)))];
+}
+
+function addRecord(
+  faultState: FaultState,
+  head: Pick<InjectionRecord, 'id' | 'fault' | 'round' | 'when' | 'isByHand' | 'lamport'>,
+): InjectionRecord {
+  const record: InjectionRecord = { ...head, dispatch: null, nodes: new Map(), settled: null };
+  faultState.injections.set(record.id, record);
+  return record;
+}
+
+/** Any node can append a signed command to the log again, so each command counts only once. */
+function applyCommand(faultState: FaultState, order: FaultCommand, lamport: number): void {
+  if (order.do === 'heal') {
+    if (!faultState.heals.has(order.id)) faultState.heals.set(order.id, { name: order.name, lamport });
+  } else if (order.do === 'break') {
+    const fault = typeof order.fault === 'string' ? faultState.planned.get(order.fault)?.[0]?.fault : order.fault;
+    if (fault !== undefined && !faultState.injections.has(order.id))
+      addRecord(faultState, { id: order.id, fault, round: null, when: '', isByHand: true, lamport });
+  } else if (!faultState.planned.has(order.fault.name)) {
+    const { fault, search } = order;
+    const rounds = roundDurations(fault, search).map((forMs, index) =>
+      addRecord(faultState, {
+        id: `${hash('sha256', fault.name).slice(0, 12)}-${index + 1}`,
+        fault: { ...fault, forMs },
+        round: search === null ? null : index + 1,
+        when: order.when,
+        isByHand: false,
+        lamport: Number.POSITIVE_INFINITY,
+      }),
+    );
+    faultState.planned.set(fault.name, rounds);
+  }
+}
+
+function applyDispatch(record: InjectionRecord, cue: FaultDispatch, lamport: number): void {
+  if (record.dispatch === null || record.dispatch.skipped !== null) record.dispatch = cue;
+  record.lamport = Math.min(record.lamport, lamport);
+  for (const node of cue.nodes) if (!record.nodes.has(node)) record.nodes.set(node, []);
+}
+
+function read({ facts, chain, coordinators }: NodeState): FaultState {
+  const faultState: FaultState = {
+    planned: new Map(),
+    injections: new Map(),
+    heals: new Map(),
+    addresses: new Map(),
+    preflightReports: new Map(),
+  };
+  const runId = chain.manifest?.runId;
+  for (const { entry, signed } of facts.commands) {
+    const { order } = signed;
+    if (order.order === 'fault' && order.runId === runId && isFaultCommand(order.fault))
+      applyCommand(faultState, order.fault, entry.lamport);
+  }
+  for (const { author, lamport, body } of facts.faultReports.toSorted(compareEntries)) {
+    const message = body.order.order === 'fault' ? body.order.fault : null;
+    if (!chain.roster.has(author) || !isFaultMessage(message)) continue;
+    if (message.say === 'here') faultState.addresses.set(author, message.addresses);
+    else if (message.say === 'answer') faultState.preflightReports.set(author, message);
+    else if (message.say === 'done') faultState.injections.get(message.id)?.nodes.get(author)?.push(message);
+    else {
+      const record = faultState.injections.get(message.id);
+      if (record === undefined || coordinators.get(message.term)?.node !== author) continue;
+      if (message.say === 'cue') applyDispatch(record, message, lamport);
+      else record.settled ??= message;
+    }
+  }
+  return faultState;
+}
+
+const cache = new WeakMap<NodeState, { readonly changes: string; readonly book: FaultState }>();
+
+/** Returns the same object until the log changes. */
+export function faultStateOf(state: NodeState): FaultState {
+  const { version, faultReports, byes } = state.facts;
+  const changes = `${version} ${faultReports.length} ${byes.size}`;
+  const known = cache.get(state);
+  if (known?.changes === changes) return known.book;
+  const faultState = read(state);
+  cache.set(state, { changes, book: faultState });
+  return faultState;
+}

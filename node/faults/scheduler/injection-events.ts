@@ -1,0 +1,69 @@
+// Turns fault injections into run events, which also appear as bands on the charts. A band lasts from when the first
+// host applied the fault until the last one healed it. Every node derives the events from its own copy of the log.
+
+import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
+import { formatDuration } from '../../stats/units.ts';
+import { injectionEndMs, wasApplied } from './injections.ts';
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+
+const NAMES_MAX = 3;
+
+function namesOf(hosts: readonly InjectionHost[]): string {
+  const names = hosts.slice(0, NAMES_MAX).map(({ name }) => name);
+  return `${names.join(', ')}${hosts.length > NAMES_MAX ? ` and ${hosts.length - NAMES_MAX} more` : ''}`;
+}
+
+const PROBLEM_STATES = [
+  ['refused', 'warning', 'is refused by'],
+  ['stuck', 'error', 'COULD NOT BE HEALED on'],
+  ['unconfirmed', 'warning', 'has no confirmation of healing from'],
+] as const;
+
+/** Returns all events of an injection so far, each under a key that is used to emit it only once. */
+export function injectionEventsOf(injection: Injection, nowSwarmMs: number): Map<string, Note> {
+  const { id, name, round, hosts, skipped, settled, forMs } = injection;
+  const notes = new Map<string, Note>();
+  const emit = (key: string, level: Note['level'], text: string, spans: SpanMark[] = []): void => {
+    notes.set(`${id} ${key}`, { kind: 'fault', level, text: `fault ${name}${round === null ? '' : ` (round ${round})`} ${text}`, spans });
+  };
+  const annotation = (is: SpanMark['is'], atMs: number): SpanMark[] => [
+    { kind: 'fault', key: id, is, agoMs: Math.round(nowSwarmMs - atMs) },
+  ];
+  if (skipped !== null) emit('skipped', 'warning', `is not applied: ${skipped.cause === 'unsteady' ? 'not steady, ' : ''}${skipped.why}`);
+  if (wasApplied(injection)) {
+    const beganMs = Math.min(...hosts.flatMap(({ appliedSwarmMs }) => appliedSwarmMs ?? []));
+    const where = namesOf(hosts.filter(({ state }) => state !== 'refused'));
+    emit(
+      'begin',
+      'warning',
+      `begins on ${where}${forMs > 0 ? `, for ${formatDuration(forMs)}` : ''}: ${injection.text}`,
+      annotation('begin', beganMs),
+    );
+  }
+  for (const [state, level, text] of PROBLEM_STATES) {
+    const matchingHosts = hosts.filter((host) => host.state === state);
+    if (matchingHosts[0] !== undefined)
+      emit(state, level, `${text} ${namesOf(matchingHosts)}${matchingHosts[0].why === '' ? '' : `: ${matchingHosts[0].why}`}`);
+  }
+  const endMs = injectionEndMs(injection);
+  if (endMs !== null && wasApplied(injection) && hosts.every(({ state }) => state !== 'stuck')) {
+    const isHealed = forMs > 0 && hosts.every(({ state }) => state !== 'unconfirmed');
+    const why = hosts.find((host) => host.state === 'healed' && host.why !== '')?.why;
+    const over = forMs > 0 && endMs > nowSwarmMs ? `over in ${formatDuration(endMs - nowSwarmMs)} at the latest` : 'over';
+    const text = `is ${isHealed ? 'healed' : over}${why === undefined ? '' : `: ${why}`}`;
+    emit('end', 'info', text, annotation('end', endMs));
+  }
+  if (settled?.isSteady === false) emit('settled', 'error', `is over, but the target has not returned to its steady state: ${settled.why}`);
+  return notes;
+}
+
+/** Describes the active faults for the live dashboard, or returns null if there are none. */
+export function formatActiveFaults(injections: readonly Injection[], nowSwarmMs: number): string | null {
+  const lines = injections.flatMap(({ name, hosts, dueSwarmMs, forMs }) => {
+    const on = (state: InjectionHost['state']): InjectionHost[] => hosts.filter((host) => host.state === state);
+    if (on('stuck').length > 0) return [`fault ${name} COULD NOT BE HEALED on ${namesOf(on('stuck'))}`];
+    const leftMs = Math.max(0, Math.ceil(((dueSwarmMs ?? 0) + forMs - nowSwarmMs) / 1000) * 1000);
+    return on('applied').length === 0 ? [] : [`fault ${name} on ${namesOf(on('applied'))}, ${formatDuration(leftMs)} left`];
+  });
+  return lines.length === 0 ? null : lines.join('; ');
+}

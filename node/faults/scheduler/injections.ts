@@ -1,0 +1,74 @@
+// Presents the fault state as a list of injections, each with its outcome on every host. The status, the events and the
+// report are built from this list.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import { nodeName } from '../../core/view.ts';
+import { whereText } from '../../plan/fault-format.ts';
+import { faultStateOf, type InjectionRecord } from './fault-state.ts';
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import type { OutcomeReport } from './log-messages.ts';
+
+export const isInjectionOpen = ({ state }: Pick<InjectionHost, 'state'>): boolean => state === 'cued' || state === 'applied';
+
+function hostOf(state: NodeState, node: NodeId, reports: readonly OutcomeReport[], isRunOver: boolean): InjectionHost {
+  const { chain, facts } = state;
+  const applied = reports.find(({ outcome }) => outcome.is === 'applied');
+  const last = reports.at(-1);
+  const is = last?.outcome.is ?? 'cued';
+  const isSilent = isRunOver || chain.down.has(node) || facts.byes.has(node);
+  return {
+    node,
+    name: nodeName(state, node),
+    labels: facts.hellos.get(node)?.body.capabilities.labels ?? {},
+    state: isSilent && isInjectionOpen({ state: is }) ? 'unconfirmed' : is,
+    appliedSwarmMs: applied?.atSwarmMs ?? null,
+    healedSwarmMs: last?.outcome.is === 'healed' ? last.atSwarmMs : null,
+    touched: applied?.outcome.is === 'applied' ? applied.outcome.touched : [],
+    why: last === undefined || last.outcome.is === 'applied' ? '' : (last.outcome.why ?? ''),
+    commands: last?.outcome.is === 'stuck' ? last.outcome.commands : [],
+  };
+}
+
+export function injectionOf(
+  state: NodeState,
+  { id, fault, isByHand, round, when, dispatch, nodes, settled }: InjectionRecord,
+  isRunOver = false,
+): Injection {
+  return {
+    id,
+    name: fault.name,
+    type: fault.type,
+    text: fault.text,
+    when,
+    where: whereText(fault),
+    isByHand,
+    round,
+    dueSwarmMs: dispatch?.atSwarmMs ?? null,
+    forMs: fault.forMs,
+    skipped: dispatch?.skipped ?? null,
+    hosts: [...nodes].map(([node, reports]) => hostOf(state, node, reports, isRunOver)),
+    settled: settled === null ? null : { isSteady: settled.isSteady, atSwarmMs: settled.atSwarmMs, why: settled.why },
+  };
+}
+
+/**
+ * Returns the injections in time order, with pending ones last. With `isRunOver`, a host that has not reported healing
+ * is marked as unconfirmed.
+ */
+export function injectionsOf(state: NodeState, isRunOver = false): Injection[] {
+  const dueMs = ({ dispatch }: InjectionRecord): number => dispatch?.atSwarmMs ?? Number.MAX_SAFE_INTEGER;
+  return [...faultStateOf(state).injections.values()]
+    .filter(({ dispatch, round }) => dispatch !== null || (round ?? 1) === 1)
+    .sort((a, b) => dueMs(a) - dueMs(b))
+    .map((record) => injectionOf(state, record, isRunOver));
+}
+
+export const wasApplied = ({ hosts }: Injection): boolean => hosts.some(({ appliedSwarmMs }) => appliedSwarmMs !== null);
+
+/** Returns when the last host finished, or null if the injection is pending or active. For a silent host, the planned end is used. */
+export function injectionEndMs({ dueSwarmMs, forMs, hosts }: Injection): number | null {
+  if (dueSwarmMs === null || hosts.some(isInjectionOpen)) return null;
+  const ends = hosts.map(({ state, healedSwarmMs }) => healedSwarmMs ?? dueSwarmMs + (state === 'refused' ? 0 : forMs));
+  return Math.max(dueSwarmMs, ...ends);
+}

@@ -1,0 +1,128 @@
+// The fault messages that nodes append to the replicated log, and their validators. They are opaque to the core and to
+// the wire format. Every node ignores a message that fails validation.
+
+import type { NodeId } from '../../core/messages.ts';
+import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
+import { countShape, nodeShape } from '../../core/codec/entry-validators.ts';
+import {
+  dataOf,
+  eitherOf,
+  fields,
+  flagShape,
+  integerOf,
+  listOf,
+  nullOr,
+  numberShape,
+  oneOf,
+  optional,
+  recordOf,
+  type Shape,
+  textOf,
+} from '../../base/binary/shape-check.ts';
+import type { FaultCommand, FaultOutcome, Injection } from '../../core/fault-injection.ts';
+
+/** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
+export interface FaultDispatch {
+  readonly say: 'cue';
+  readonly term: number;
+  readonly id: string;
+  readonly atSwarmMs: number;
+  readonly nodes: readonly NodeId[];
+  readonly seed: number;
+  readonly skipped: Injection['skipped'];
+}
+
+export type RecoveryReport = { readonly say: 'settled'; readonly term: number; readonly id: string } & NonNullable<Injection['settled']>;
+
+/**
+ * A scout's preflight report: which of the scenario's faults it would reject, and why. It is sent again whenever the
+ * scout learns of more faults or scouts.
+ */
+export interface PreflightReport {
+  readonly say: 'answer';
+  /** Number of faults and of other scouts that the scout knew of. */
+  readonly faults: number;
+  readonly scouts: number;
+  readonly refusals: readonly { readonly name: string; readonly why: string }[];
+}
+
+export interface OutcomeReport {
+  readonly say: 'done';
+  readonly id: string;
+  readonly atSwarmMs: number;
+  readonly outcome: FaultOutcome;
+}
+
+export type FaultMessage =
+  | FaultDispatch
+  | RecoveryReport
+  | PreflightReport
+  | OutcomeReport
+  | { readonly say: 'here'; readonly addresses: readonly string[] };
+
+/** The maximum size of a log entry. */
+const text = textOf(64 * 1024);
+const texts = listOf(text, 10_000);
+const id: Shape = (value) => typeof value === 'string' && /^[\w-]{1,64}$/.test(value);
+const pick = eitherOf(fields({ count: integerOf(1, 10_000) }), fields({ share: numberShape }));
+const fault = fields<Fault>({
+  name: text,
+  type: text,
+  options: dataOf(6),
+  text,
+  actor: oneOf('scout', 'load', 'coordinator'),
+  where: listOf(recordOf(text, 64), 64),
+  pick,
+  forMs: numberShape,
+});
+const search = eitherOf(fields({ grow: oneOf('for'), forMsMax: numberShape }), fields({ grow: oneOf('hosts'), pickMax: pick }));
+
+const command = eitherOf(
+  fields({ do: oneOf('permit'), fault, search: nullOr(search), when: text }),
+  fields({ do: oneOf('break'), id, fault: eitherOf(text, fault) }),
+  fields({ do: oneOf('heal'), id, name: nullOr(text) }),
+);
+
+const outcome = eitherOf(
+  fields({ is: oneOf('applied'), touched: texts }),
+  fields({ is: oneOf('refused'), why: text }),
+  fields({ is: oneOf('healed'), why: optional(text) }),
+  fields({ is: oneOf('stuck'), why: text, commands: texts }),
+);
+
+const message = eitherOf(
+  fields<OutcomeReport>({ say: oneOf('done'), id, atSwarmMs: numberShape, outcome }),
+  fields<FaultDispatch>({
+    say: oneOf('cue'),
+    term: countShape,
+    id,
+    atSwarmMs: numberShape,
+    nodes: listOf(nodeShape, 10_000),
+    seed: countShape,
+    skipped: nullOr(fields({ cause: oneOf('unsteady', 'nobody'), why: text })),
+  }),
+  fields<RecoveryReport>({ say: oneOf('settled'), term: countShape, id, isSteady: flagShape, atSwarmMs: numberShape, why: text }),
+  fields<PreflightReport>({
+    say: oneOf('answer'),
+    faults: countShape,
+    scouts: countShape,
+    refusals: listOf(fields({ name: text, why: text }), FAULT_LIMITS.faultsMax),
+  }),
+  fields({ say: oneOf('here'), addresses: texts }),
+);
+
+export const isFaultCommand = (value: unknown): value is FaultCommand => command(value);
+export const isFaultMessage = (value: unknown): value is FaultMessage => message(value);
+
+const TEXT_LENGTH_MAX = 2000;
+const TEXTS_MAX = 50;
+
+/** Truncates text such as program output. An entry that other nodes reject would block all later entries of its author. */
+export const truncateForLog = (value: string): string => value.slice(0, TEXT_LENGTH_MAX).toWellFormed();
+
+export function truncateOutcome(reported: FaultOutcome): FaultOutcome {
+  const some = (all: readonly string[]): string[] => all.slice(0, TEXTS_MAX).map(truncateForLog);
+  if (reported.is === 'applied') return { is: 'applied', touched: some(reported.touched) };
+  if (reported.is === 'stuck') return { is: 'stuck', why: truncateForLog(reported.why), commands: some(reported.commands) };
+  return reported.why === undefined ? { is: 'healed' } : { is: reported.is, why: truncateForLog(reported.why) };
+}

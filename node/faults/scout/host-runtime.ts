@@ -1,0 +1,95 @@
+// Runs programs and polls conditions on a host under test, each with a time limit. A program runs without a shell in
+// its own process group, and the whole group is killed on timeout or abort. The result is returned only after the
+// program has exited, so that a change is never undone while it is still being applied.
+
+import { spawn } from 'node:child_process';
+import type { HostCommand, HostProbe } from '../fault.ts';
+import { FAULT_TAG_VARIABLE } from './processes.ts';
+
+/** A monotonic clock. A canceled timer does not keep the process alive. */
+export interface HostClock {
+  readonly nowMs: () => number;
+  /** Returns a function that cancels the timer. */
+  readonly at: (atMs: number, callback: () => void) => () => void;
+  readonly until: (atMs: number, signal?: AbortSignal) => Promise<void>;
+}
+
+export interface HostRuntime {
+  readonly clock: HostClock;
+  /** Environment for all started programs, without the swarm's secrets. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Path of the script that runs watchdogs and hogs. */
+  readonly watchdogPath: string;
+  /** Aborts the operations in progress. */
+  readonly signal?: AbortSignal;
+}
+
+export const PROGRAM_MS_MAX = 30_000;
+const OUTPUT_LENGTH_MAX = 16 * 1024 * 1024;
+/** A background child of the program could keep its output pipes open forever. */
+const LAST_OUTPUT_MS = 500;
+/** The exit code with which a shell reports SIGKILL. */
+const CODE_KILLED = 137;
+const POLL_MS_FIRST = 5;
+const POLL_MS_MAX = 250;
+
+export const withFaultTag = (machine: HostRuntime, tag: string): HostRuntime => ({
+  ...machine,
+  environment: { ...machine.environment, [FAULT_TAG_VARIABLE]: tag },
+});
+
+export const hostProbeOf = (machine: HostRuntime): HostProbe => ({ query: (run) => runProgram(run, machine) });
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+export function runProgram(
+  { run: [program = '', ...args], input }: HostCommand,
+  { clock, environment, signal }: HostRuntime,
+): ReturnType<HostProbe['query']> {
+  return new Promise((resolve) => {
+    const child = spawn(program, args, { env: environment, cwd: '/', detached: true });
+    const { pid } = child;
+    child.on('error', ({ message }) => resolve({ code: null, out: '', err: message }));
+    if (pid === undefined) return;
+    const output = { out: '', err: '' };
+    const kill = (why: string): void => {
+      output.err = why;
+      try {
+        process.kill(-pid, 'SIGKILL');
+      } catch (error) {
+        output.err += `, and could not be killed: ${messageOf(error)}`;
+      }
+    };
+    const abort = (): void => kill('it was interrupted');
+    const collect = (key: keyof typeof output) => (text: string) => {
+      if (output[key].length < OUTPUT_LENGTH_MAX) output[key] += text;
+    };
+    let cancel = clock.at(clock.nowMs() + PROGRAM_MS_MAX, () => kill(`it did not finish within ${PROGRAM_MS_MAX / 1000} s`));
+    signal?.addEventListener('abort', abort);
+    child.stdout.setEncoding('utf8').on('data', collect('out'));
+    child.stderr.setEncoding('utf8').on('data', collect('err'));
+    // If a program does not read its input, its exit code reports the failure.
+    child.stdin.on('error', () => undefined).end(input);
+    child.on('exit', () => {
+      signal?.removeEventListener('abort', abort);
+      cancel();
+      cancel = clock.at(clock.nowMs() + LAST_OUTPUT_MS, () => {
+        child.stdout.destroy();
+        child.stderr.destroy();
+      });
+    });
+    child.on('close', (code) => {
+      cancel();
+      resolve({ code: code ?? CODE_KILLED, ...output });
+    });
+  });
+}
+
+export async function pollUntil(clock: HostClock, withinMs: number, holds: () => boolean | Promise<boolean>): Promise<boolean> {
+  const endMs = clock.nowMs() + withinMs;
+  for (let stepMs = POLL_MS_FIRST; !(await holds()); stepMs = Math.min(POLL_MS_MAX, 2 * stepMs)) {
+    if (clock.nowMs() >= endMs) return false;
+    await clock.until(clock.nowMs() + stepMs);
+  }
+  return true;
+}

@@ -1,0 +1,163 @@
+// The on-disk journal of a host's faults, with one file per fault. A file is written and synced before any change is
+// made, and removed once healing has been verified. Its name identifies the owning process, so a takeover is an atomic
+// rename and healing needs no free disk space. The contents are executed, often as root, so only a folder and files
+// that no other user can write are trusted.
+
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
+import type { HostChange } from '../fault.ts';
+import { type FoundProcess, isRunning, processOf, readTextOrEmpty } from './processes.ts';
+
+const VERSION = 1;
+/** tag.boot.pid.start.json, or .draft while it is being written. */
+const FILE_NAME = /^((?:quilt|run)_[0-9a-f]+)\.([0-9a-f-]*)\.(\d+)\.(\d*)\.(json|draft)$/;
+const NO_OWNER: FoundProcess = { pid: 0, startTicks: '' };
+
+export interface JournalEntry {
+  readonly version: number;
+  readonly bootId: string;
+  /** Network namespace, such as `net:[4026531840]`. Each namespace counts as a separate host. */
+  readonly network: string;
+  readonly runId: string;
+  readonly name: string;
+  readonly changes: readonly HostChange[];
+}
+
+export interface JournalRecord {
+  readonly path: string;
+  readonly tag: string;
+  /** `claim`: a scout reserves the host for its run, including the time between faults. */
+  readonly kind: 'fault' | 'claim' | 'draft';
+  /** The owning process, or null if it has exited. */
+  readonly owner: FoundProcess | null;
+  /** Null if the file is corrupt, from another version, or not trusted. */
+  readonly entry: JournalEntry | null;
+}
+
+export const bootId = (): string => readTextOrEmpty('/proc/sys/kernel/random/boot_id').trim();
+export const networkNamespaceOf = (pid: number | 'self'): string => readlinkSync(`/proc/${pid}/ns/net`);
+
+const isWritableOnlyByUs = ({ uid, mode }: Stats): boolean => uid === process.geteuid?.() && (mode & 0o022) === 0;
+const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
+
+function withOpen<Value>(path: string, use: (file: number) => Value): Value {
+  const file = openSync(path, 'r');
+  try {
+    return use(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function entryIn(file: number): JournalEntry | null {
+  const entry: JournalEntry | null = isWritableOnlyByUs(fstatSync(file)) ? JSON.parse(readFileSync(file, 'utf8')) : null;
+  return entry?.version === VERSION && Array.isArray(entry.changes) ? entry : null;
+}
+
+/** Methods throw file system errors. */
+export class FaultJournal {
+  readonly folder: string;
+
+  constructor(folder: string) {
+    this.folder = folder;
+  }
+
+  records(): JournalRecord[] {
+    if (!this.#exists()) return [];
+    const records: JournalRecord[] = [];
+    for (const name of readdirSync(this.folder)) {
+      const [, tag, boot, pid, startTicks = '', ending] = FILE_NAME.exec(name) ?? [];
+      if (tag === undefined) continue;
+      const path = join(this.folder, name);
+      const named = { pid: Number(pid), startTicks };
+      const owner = boot === bootId() && isRunning(named) ? named : null;
+      const kind = ending === 'draft' ? 'draft' : tag.startsWith('run') ? 'claim' : 'fault';
+      try {
+        records.push({ path, tag, kind, owner, entry: withOpen(path, entryIn) });
+      } catch (error) {
+        // Removed or renamed since the folder was listed.
+        if (isMissing(error) && !readdirSync(this.folder).includes(name)) return this.records();
+        records.push({ path, tag, kind, owner, entry: null });
+      }
+    }
+    return records;
+  }
+
+  write(tag: string, owner: FoundProcess, content: Pick<JournalEntry, 'runId' | 'name' | 'changes'>): void {
+    if (!this.#exists()) this.#makeFolder();
+    const entry: JournalEntry = { version: VERSION, bootId: bootId(), network: networkNamespaceOf('self'), ...content };
+    const draft = this.#pathOf(tag, owner, 'draft');
+    writeFileSync(draft, `${JSON.stringify(entry, null, 2)}\n`, { mode: 0o600, flush: true });
+    renameSync(draft, this.#pathOf(tag, owner));
+    withOpen(this.folder, fsyncSync);
+  }
+
+  /** Not synced, to avoid delaying the fault. The marker matters only until a reboot, after which every fault is assumed to have begun. */
+  setBegun(tag: string, hasBegun: boolean): void {
+    if (hasBegun) writeFileSync(this.#begunPath(tag), '', { mode: 0o600 });
+    else rmSync(this.#begunPath(tag), { force: true });
+  }
+
+  hasBegun(tag: string): boolean {
+    return existsSync(this.#begunPath(tag));
+  }
+
+  /** Takes ownership of a record. Returns false if another process took it first. */
+  tryTakeOver({ path, tag }: JournalRecord): boolean {
+    try {
+      renameSync(path, this.#pathOf(tag));
+      return true;
+    } catch (error) {
+      // A read-only disk must not prevent healing.
+      return !isMissing(error);
+    }
+  }
+
+  /** Releases a record that this process owns, so that another can retry it. */
+  release(tag: string): void {
+    renameSync(this.#pathOf(tag), this.#pathOf(tag, NO_OWNER));
+  }
+
+  /** Removes a record that this process owns. */
+  remove(tag: string): void {
+    this.setBegun(tag, false);
+    for (const ending of ['draft', 'json']) rmSync(this.#pathOf(tag, undefined, ending), { force: true });
+  }
+
+  #pathOf(tag: string, { pid, startTicks } = processOf(process.pid), ending = 'json'): string {
+    return join(this.folder, [tag, bootId(), pid, startTicks, ending].join('.'));
+  }
+
+  #begunPath(tag: string): string {
+    return join(this.folder, `${tag}.begun`);
+  }
+
+  #exists(): boolean {
+    const state = statSync(this.folder, { throwIfNoEntry: false });
+    if (state === undefined || (state.isDirectory() && isWritableOnlyByUs(state))) return state !== undefined;
+    throw new Error(
+      `the journal ${this.folder} must be a folder that only this user can write to: fix it with chown and chmod 700, or set QUILT_JOURNAL`,
+    );
+  }
+
+  #makeFolder(): void {
+    const first = mkdirSync(this.folder, { recursive: true, mode: 0o700 });
+    if (this.#exists() && first !== undefined)
+      for (let made = this.folder; made.startsWith(first); made = dirname(made)) withOpen(dirname(made), fsyncSync);
+  }
+}

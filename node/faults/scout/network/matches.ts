@@ -1,0 +1,89 @@
+// Builds the nft matches, by hook, for the packets that a fault selects, and rejects a selection that contains no
+// packets it may affect. A host's own traffic is matched as its programs see it, before NAT; forwarded traffic is
+// matched by the real addresses of both ends. No match uses connection tracking, because enabling it could fill the
+// conntrack table of a busy host.
+
+import { ok, type Result } from '../../../base/errors.ts';
+import { type DropMode, familyOf, portsText, serviceText, type TrafficSelection } from './options.ts';
+import { networkFaultError, type ResolvedTraffic } from './resolve-traffic.ts';
+
+export type NftHook = 'prerouting' | 'input' | 'forward' | 'output';
+
+/** A packet is selected if any match of its hook applies. */
+export type NftMatches = Partial<Record<NftHook, readonly string[]>>;
+
+export const namesSet = (names: readonly string[]): string => `{ ${names.map((name) => `"${name}"`).join(', ')} }`;
+
+export const headerOf = (address: string): string => (familyOf(address) === 4 ? 'ip' : 'ip6');
+
+/** Returns the Cartesian product of two lists of matches. */
+const product = (firsts: readonly string[], seconds: readonly string[]): string[] =>
+  firsts.flatMap((first) => seconds.map((second) => `${first} ${second}`.trim()));
+
+function byAddress(field: 'saddr' | 'daddr', peers: ResolvedTraffic['peers']): string[] {
+  if (peers === 'all') return [''];
+  return [...Map.groupBy(new Set(peers), headerOf)].map(([header, addresses]) => `${header} ${field} { ${addresses.join(', ')} }`);
+}
+
+function byPort(fields: readonly ('sport' | 'dport')[], { ports, protocol }: TrafficSelection): string[] {
+  if (ports === undefined) return [protocol === undefined ? '' : `meta l4proto ${protocol}`];
+  return fields.map((field) => `meta l4proto ${protocol ?? '{ tcp, udp }'} th ${field} { ${portsText(ports)} }`);
+}
+
+function isOnlySwarmTraffic(
+  { ports, protocol }: TrafficSelection,
+  at: ResolvedTraffic['peers'],
+  { swarmListeners }: ResolvedTraffic,
+): boolean {
+  const isSwarmListener = (port: number, address?: string): boolean =>
+    swarmListeners.some((line) => line.port === port && line.address === (address ?? line.address));
+  if (ports === undefined || protocol === 'udp') return false;
+  return ports.every((port) => (at === 'all' ? isSwarmListener(port) : at.every((address) => isSwarmListener(port, address))));
+}
+
+const rejectSwarmTraffic = (traffic: TrafficSelection) =>
+  networkFaultError(
+    `${serviceText(traffic)} is the scout's own connection to the swarm, which faults never affect`,
+    'specify the ports or peers of the service; use lose-node or lose-coordinator to disrupt the swarm itself',
+  );
+
+/** Matches traffic between this host, or its containers, and the peers. Loopback is included only if it is named. */
+export function pathMatches(traffic: TrafficSelection, site: ResolvedTraffic): Result<NftMatches> {
+  const { direction = 'both' } = traffic;
+  const { peers, interfaces, ownAddresses } = site;
+  if (isOnlySwarmTraffic(traffic, peers, site)) return rejectSwarmTraffic(traffic);
+  const isWithin = peers !== 'all' && peers.every((peer) => ownAddresses.includes(peer) || peer.startsWith('127.'));
+  if (interfaces.length === 0 || (isWithin && !interfaces.includes('lo')))
+    return networkFaultError(
+      'none of this traffic leaves the host',
+      'add `interfaces: lo` to affect traffic between programs on this host',
+    );
+
+  const through = peers === 'all' || traffic.interfaces !== undefined ? namesSet(interfaces) : '!= "lo"';
+  const service = byPort(['sport', 'dport'], traffic);
+  const arriving = direction === 'out' ? [] : product(product([`iifname ${through}`], byAddress('saddr', peers)), service);
+  const leaving = direction === 'in' ? [] : product(product([`oifname ${through}`], byAddress('daddr', peers)), service);
+  // On loopback a packet passes both output and input, but must be affected only once.
+  const isTwice = direction === 'both' && interfaces.includes('lo');
+  return ok({ input: isTwice ? product(['iifname != "lo"'], arriving) : arriving, forward: [...arriving, ...leaving], output: leaving });
+}
+
+/**
+ * Matches a service wherever it runs: on another host, on this host or in a container. In refusing mode, responses
+ * pass, because the resets are responses too.
+ */
+export function serviceMatches(traffic: TrafficSelection, mode: DropMode, site: ResolvedTraffic): Result<NftMatches> {
+  if (isOnlySwarmTraffic(traffic, site.peers, site)) return rejectSwarmTraffic(traffic);
+  const requests = product(byAddress('daddr', site.peers), byPort(['dport'], traffic));
+  const responses = mode === 'silent' ? product(byAddress('saddr', site.peers), byPort(['sport'], traffic)) : [];
+  const all = [...requests, ...responses];
+  return ok({ prerouting: requests, input: all, forward: all, output: all });
+}
+
+/** Matches ports of this host, including those published for containers. */
+export function ownPortMatches(traffic: TrafficSelection, mode: DropMode, site: ResolvedTraffic): Result<NftMatches> {
+  if (site.ownAddresses.some((address) => isOnlySwarmTraffic(traffic, [address], site))) return rejectSwarmTraffic(traffic);
+  const requests = product(['fib daddr type local'], byPort(['dport'], traffic));
+  const responses = mode === 'silent' ? byPort(['sport'], traffic) : [];
+  return ok({ prerouting: requests, output: [...requests, ...responses] });
+}

@@ -1,0 +1,117 @@
+// The options with which all network faults select traffic: peers, ports, protocol and interfaces. This file also
+// formats them for the fault schedule and derives the scope that scout.yaml must allow. The schemas protect nft and tc
+// against injection: they accept only numbers, addresses, and names without special characters.
+
+import { isIP } from 'node:net';
+import { z } from 'zod';
+import type { FaultScope } from '../../fault.ts';
+import type { Labels } from '../../../plan/fault-types.ts';
+
+/** Maximum entries per list. Each host name needs a lookup, so more would delay the fault. */
+const LISTED_MAX = 64;
+/** The last label must begin with a letter, so that a mistyped IP address is not taken for a name. */
+const HOST_NAME = /^(?=.{1,253}$)(\w[\w-]*\.)*[a-z][\w-]*\.?$/i;
+export const INTERFACE_NAME = /^\w[\w.-]{0,14}$/;
+
+/** Returns 4 or 6 for an address or network, and 0 for any other text. */
+export function familyOf(text: string): number {
+  const [, address = '', bits = '0'] = /^([\da-f:.]+)(?:\/(0|[1-9]\d*))?$/i.exec(text) ?? [];
+  const family = isIP(address);
+  return Number(bits) <= (family === 4 ? 32 : 128) ? family : 0;
+}
+
+const listOf = <Item>(item: z.ZodType<Item>) => z.union([item.transform((one) => [one]), z.array(item).min(1).max(LISTED_MAX)]);
+
+/** Accepts the full object, or only the value of its main key. */
+export const withShortForm = <Options>(key: string, short: z.ZodType, full: z.ZodType<Options>): z.ZodType<Options> =>
+  z.union([short.transform((value): unknown => ({ [key]: value })).pipe(full), full]);
+
+/** A short form with a unit. A bare number is accepted here, so that the later error can name the missing unit. */
+export const amountSchema = z.union([z.string(), z.number()]).transform(String);
+
+export const labelsSchema = z
+  .record(z.string(), z.union([z.string(), z.number().transform(String)]))
+  .refine((labels) => Object.keys(labels).length > 0, 'expected a label, such as { zone: b }');
+
+const peerAddressSchema = z
+  .string()
+  .refine((text) => familyOf(text) !== 0 || HOST_NAME.test(text), 'expected an address, a network such as 10.1.0.0/16, or a host name');
+
+export type PeerSelection = readonly (string | Labels)[] | 'all';
+
+export const peersSchema = listOf<string | Labels>(z.union([peerAddressSchema, labelsSchema]))
+  .transform((peers): PeerSelection => (peers.includes('all') ? 'all' : peers))
+  .meta({ description: 'Addresses, networks, host names, nodes selected by labels, or all.' });
+
+const PORT_MAX = 65_535;
+
+function portsIn(written: number | string): number[] {
+  const [, from, to = from] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(String(written)) ?? [];
+  const [first, last] = [Number(from), Number(to)];
+  return first >= 1 && last <= PORT_MAX ? Array.from({ length: last - first + 1 }, (_, index) => first + index) : [];
+}
+
+export const portSchema = z
+  .union([z.number(), z.string()])
+  .refine((written) => portsIn(written).length > 0, `expected a port from 1 to ${PORT_MAX}, or a range such as 10000-20000`);
+
+/** Parses to a list of unique ports in ascending order. */
+export const portsSchema = listOf(portSchema)
+  .transform((written) => [...new Set(written.flatMap(portsIn))].sort((one, other) => one - other))
+  .meta({ description: 'Ports and ranges: 5060, 10000-20000.' });
+
+export const protocolSchema = z.enum(['tcp', 'udp']);
+
+export const modeSchema = z
+  .enum(['silent', 'refusing'])
+  .meta({ description: 'silent: packets are dropped; refusing: packets are rejected, so the sender fails immediately.' });
+export type DropMode = z.output<typeof modeSchema>;
+
+export const directionSchema = z
+  .enum(['both', 'in', 'out'])
+  .default('both')
+  .meta({ description: 'Direction of the traffic, as seen from this host.' });
+
+/** Options that restrict a network fault to part of the traffic. */
+export const trafficFilterFields = {
+  ports: portsSchema.optional(),
+  protocol: protocolSchema.optional(),
+  interfaces: listOf(z.string().regex(INTERFACE_NAME, 'expected the name of an interface, such as eth0')).optional(),
+  ssh: z.enum(['open', 'cut']).optional().meta({ description: 'TCP port 22 stays open unless this is set to cut or 22 is the only port.' }),
+};
+
+/** A traffic selection. An omitted field does not restrict it. */
+export interface TrafficSelection extends z.output<z.ZodObject<typeof trafficFilterFields>> {
+  readonly peers?: PeerSelection | undefined;
+  readonly direction?: z.output<typeof directionSchema>;
+}
+
+export const trafficScopeOf = ({ peers = 'all', ports }: TrafficSelection): FaultScope => ({ peers, ports: ports ?? 'all' });
+
+/** Formats ports as '80, 8000-8010', for messages and for nft. */
+export function portsText(ascending: readonly number[]): string {
+  const firsts = ascending.filter((port, index) => ascending[index - 1] !== port - 1);
+  const lasts = ascending.filter((port, index) => ascending[index + 1] !== port + 1);
+  return firsts.map((first, index) => (first === lasts[index] ? first : `${first}-${lasts[index]}`)).join(', ');
+}
+
+export const labelsText = (labels: Labels): string => Object.entries(labels).flat().join(' ');
+
+export const peersText = (peers: PeerSelection): string =>
+  peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : labelsText(peer))).join(', ');
+
+/** Returns text such as 'TCP 2181', 'port 53' or 'UDP', or ''. */
+export function serviceText({ ports, protocol }: TrafficSelection): string {
+  if (ports === undefined) return protocol?.toUpperCase() ?? '';
+  return `${protocol?.toUpperCase() ?? (ports.length === 1 ? 'port' : 'ports')} ${portsText(ports)}`;
+}
+
+/** Returns text such as 'to and from zone b (UDP, eth1)'. */
+export function trafficText(traffic: TrafficSelection): string {
+  const { peers = 'all', direction = 'both', interfaces = [], ssh } = traffic;
+  const preposition = { both: 'to and from', in: 'from', out: 'to' }[direction];
+  const details = [serviceText(traffic), ...interfaces, ssh === 'cut' ? 'including ssh' : ''].filter((text) => text !== '');
+  return `${preposition} ${peersText(peers)}${details.length > 0 ? ` (${details.join(', ')})` : ''}`;
+}
+
+export const modeText = (mode: DropMode): string => (mode === 'silent' ? 'does not respond' : 'refuses');

@@ -1,0 +1,99 @@
+// Network faults that queue outgoing packets. Each interface gets an htb qdisc with one class, and the task's nft table
+// assigns the selected packets to that class through their priority; htb sends all others immediately. Queueing faults
+// therefore share the peer selection, swarm exemptions and timeout of drop faults. Only the kernel's default qdisc is
+// replaced, because the kernel restores it automatically and a custom one cannot be rebuilt from tc's output.
+
+import { z } from 'zod';
+import { ok, type Result } from '../../../base/errors.ts';
+import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
+import { pathMatches } from './matches.ts';
+import type { TrafficSelection } from './options.ts';
+import { networkFaultError, queryRows, resolveTraffic } from './resolve-traffic.ts';
+import { handleOf, missingForNft, tableChange } from './nft-table.ts';
+
+export interface FaultQueue {
+  readonly rateBps: number;
+  /** The leaf qdisc, in tc syntax. */
+  readonly qdisc: string;
+}
+
+/** Burst with which a class can catch up after a late timer. With less, it stays below its rate. */
+const BURST_MS = 10;
+export const FRAME_BYTES = 1514;
+/** Queue length for packets that are not selected. The default is the interface's txqueuelen, which can be 0. */
+const DIRECT_PACKETS = 10_000;
+
+export const bytesIn = (ms: number, rateBps: number): number => Math.round((rateBps / 8) * (ms / 1000));
+
+const qdiscSchema = z.object({ kind: z.string(), handle: z.string(), dev: z.string() });
+type Qdisc = z.output<typeof qdiscSchema>;
+
+/** `defaultKind` is empty if it cannot be read, as in containers. */
+function wouldBeLost({ kind, handle }: Qdisc, defaultKind: string): boolean {
+  if (kind === 'ingress' || kind === 'clsact') return false;
+  return handle !== '0:' || (defaultKind !== '' && !['noqueue', 'mq', defaultKind].includes(kind));
+}
+
+function queueChange(name: string, handle: string, { rateBps, qdisc }: FaultQueue): HostChange {
+  const burst = Math.max(FRAME_BYTES, bytesIn(BURST_MS, rateBps));
+  const rate = `rate ${Math.round(rateBps)}bit burst ${burst} cburst ${burst} quantum ${FRAME_BYTES}`;
+  // If another qdisc was installed in the meantime, both `add` and `del` with a handle fail and leave it intact.
+  const batch = [
+    `qdisc add dev ${name} root handle ${handle}: htb direct_qlen ${DIRECT_PACKETS}`,
+    `class add dev ${name} parent ${handle}: classid ${handle}:1 htb ${rate}`,
+    `qdisc add dev ${name} parent ${handle}:1 ${qdisc}`,
+  ];
+  return {
+    what: `qdisc ${handle}: on ${name}`,
+    holds: `the root qdisc of ${name}`,
+    make: [{ run: ['tc', '-batch', '-'], input: `${batch.join('\n')}\n` }],
+    undo: [{ run: ['tc', 'qdisc', 'del', 'dev', name, 'root', 'handle', `${handle}:`] }],
+    isGone: { run: ['tc', 'qdisc', 'show'], lacks: `htb ${handle}: dev ${name} ` },
+  };
+}
+
+export async function queueChanges(
+  traffic: TrafficSelection,
+  queue: FaultQueue,
+  context: HostFaultContext,
+): Promise<Result<readonly HostChange[]>> {
+  const [site, qdiscs, defaultKind] = await Promise.all([
+    resolveTraffic(traffic, context),
+    queryRows(context.host, ['tc', '-j', 'qdisc', 'show'], qdiscSchema),
+    context.host.query({ run: ['cat', '/proc/sys/net/core/default_qdisc'] }),
+  ]);
+  if (!site.ok) return site;
+  if (!qdiscs.ok) return qdiscs;
+  const matches = pathMatches({ ...traffic, direction: 'out' }, site.value);
+  if (!matches.ok) return matches;
+  const interfaces = new Set(site.value.interfaces);
+  const foreign = qdiscs.value.find((qdisc) => interfaces.has(qdisc.dev) && wouldBeLost(qdisc, defaultKind.out.trim()));
+  if (foreign !== undefined) {
+    return networkFaultError(
+      `${foreign.dev} has a qdisc that would be lost (${foreign.kind} ${foreign.handle})`,
+      'choose other `interfaces`, or apply the fault to the hosts at the other end; an interface supports one delay or bandwidth fault at a time',
+    );
+  }
+  const handle = handleOf(context.tag);
+  return ok([
+    ...[...interfaces].map((name) => queueChange(name, handle, queue)),
+    tableChange({ traffic, site: site.value, matches: matches.value, rules: [`meta priority set ${handle}:1`], isEarly: true }, context),
+  ]);
+}
+
+/**
+ * The only way to test for a qdisc is to create one, so this uses a temporary network namespace. If that is not
+ * possible, the fault itself reports the error.
+ */
+async function isUnknown(host: HostProbe, kind: string): Promise<boolean> {
+  const { err } = await host.query({ run: ['unshare', '--net', 'tc', 'qdisc', 'add', 'dev', 'lo', 'root', kind] });
+  return /qdisc (kind is unknown|not found)|RTNETLINK answers: No such file/.test(err);
+}
+
+export async function missingForQueues(host: HostProbe, ...kinds: string[]): Promise<string | null> {
+  if ((await host.query({ run: ['tc', '-V'] })).code !== 0) return 'tc is missing: install iproute2 (iproute-tc on Red Hat)';
+  for (const kind of [...kinds, 'htb']) {
+    if (await isUnknown(host, kind)) return `this kernel has no ${kind}: install its module sch_${kind} (kernel-modules-extra on Red Hat)`;
+  }
+  return missingForNft(host);
+}

@@ -1,0 +1,153 @@
+// Finds the processes that `scout.yaml` defines by reading /proc, without starting a program. A process is identified
+// by its PID and start time, because PIDs are reused. The scout itself, the processes that it started for faults, and
+// kernel threads are never matched.
+
+import { lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { startTicksOf } from '../../base/programs/process-status.ts';
+
+/** Exactly one of these fields is set. */
+export interface ProcessFinder {
+  readonly comm?: string | undefined;
+  /** A regular expression, matched against the command line with its arguments joined by spaces. */
+  readonly pattern?: string | undefined;
+  readonly pidFile?: string | undefined;
+  readonly unit?: string | undefined;
+  /** Includes all descendant cgroups. */
+  readonly cgroup?: string | undefined;
+}
+
+export interface FoundProcess {
+  readonly pid: number;
+  readonly startTicks: string;
+}
+
+/** Environment variable that holds a fault's tag in its watchdog and in every process started to apply the fault. */
+export const FAULT_TAG_VARIABLE = 'QUILT_FAULT';
+
+/** The kernel truncates process names to this length. */
+const COMM_LENGTH_MAX = 15;
+const MS_PER_TICK = 10;
+/** The boot time has a resolution of one second, and shifts when the clock is set. */
+const PID_FILE_SLACK_MS = 5000;
+
+/** Returns '' if the file cannot be read, because a process can exit at any time. */
+export function readTextOrEmpty(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+export const isRunning = ({ pid, startTicks }: FoundProcess): boolean => startTicks !== '' && startTicksOf(pid) === startTicks;
+
+export const processOf = (pid: number): FoundProcess => ({ pid, startTicks: startTicksOf(pid) });
+
+/** Returns one field of /proc/PID/status. */
+export const statusOf = (pid: number, field: string): string =>
+  new RegExp(`^${field}:\\s*(.*)$`, 'm').exec(readTextOrEmpty(`/proc/${pid}/status`))?.[1] ?? '';
+
+export const isStopped = (found: FoundProcess): boolean => isRunning(found) && statusOf(found.pid, 'State').startsWith('T');
+
+export const softFileLimitOf = (pid: number): number =>
+  Number(/^Max open files\s+(\d+)/m.exec(readTextOrEmpty(`/proc/${pid}/limits`))?.[1]);
+
+/** Returns false if the process has exited. Throws if we lack permission to signal it. */
+export function trySignal(found: FoundProcess, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return found.pid > 1 && isRunning(found) && process.kill(found.pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return false;
+    throw error;
+  }
+}
+
+/** Returns a variable from the initial environment of a process. */
+export const variableOf = (pid: number, name: string): string | undefined =>
+  readTextOrEmpty(`/proc/${pid}/environ`)
+    .split('\0')
+    .find((each) => each.startsWith(`${name}=`))
+    ?.slice(name.length + 1);
+
+export const allPids = (): number[] => (process.platform === 'linux' ? readdirSync('/proc').map(Number).filter(Number.isInteger) : []);
+
+/**
+ * Returns the matching processes, oldest first. It reads one file per process on the host, so frequent callers should
+ * cache the result and check it with `isRunning`.
+ */
+export function findProcesses(finder: ProcessFinder): FoundProcess[] {
+  return (finder.pidFile === undefined ? allPids().filter(matcherOf(finder)) : pidsInFile(finder.pidFile).flatMap(withWorkers))
+    .filter((pid) => pid !== process.pid && statusOf(pid, 'VmSize') !== '' && !variableOf(pid, FAULT_TAG_VARIABLE))
+    .map(processOf)
+    .filter(({ startTicks }) => startTicks !== '')
+    .sort((one, other) => Number(one.startTicks) - Number(other.startTicks));
+}
+
+export const findByFaultTag = (tag: string): FoundProcess[] =>
+  allPids()
+    .filter((pid) => pid !== process.pid && variableOf(pid, FAULT_TAG_VARIABLE) === tag)
+    .map(processOf);
+
+/** Returns the process and its ancestors, up to PID 1. */
+export function ancestryOf(first: number): number[] {
+  const pids: number[] = [];
+  for (let pid = first; pid > 1; pid = Number(statusOf(pid, 'PPid'))) pids.push(pid);
+  return [...pids, 1];
+}
+
+export function matcherOf({ comm, pattern, unit, cgroup }: ProcessFinder): (pid: number) => boolean {
+  if (comm !== undefined) return (pid) => readTextOrEmpty(`/proc/${pid}/comm`) === `${comm.slice(0, COMM_LENGTH_MAX)}\n`;
+  if (pattern !== undefined) {
+    const expression = new RegExp(pattern);
+    return (pid) => expression.test(readTextOrEmpty(`/proc/${pid}/cmdline`).replaceAll('\0', ' ').trimEnd());
+  }
+  if (unit !== undefined) {
+    const ofInit = readTextOrEmpty('/proc/1/cgroup');
+    return (pid) => isInUnit(readTextOrEmpty(`/proc/${pid}/cgroup`), unit, ofInit);
+  }
+  return (pid) => readTextOrEmpty(`/proc/${pid}/cgroup`).replaceAll('\n', '/\n').includes(`:${cgroup}/`);
+}
+
+/**
+ * Takes the contents of /proc/PID/cgroup. Only slices lie between the host's systemd and its units; a unit with the
+ * same name deeper in the tree belongs to a container or to a user's systemd.
+ */
+export function isInUnit(memberships: string, unit: string, ofInit: string): boolean {
+  const root = /:(\/.*)\/init\.scope$/m.exec(ofInit)?.[1] ?? '';
+  return [...memberships.matchAll(/^\d+:[^:]*:(.*)$/gm)].some(([, path = '']) => {
+    const names = path.startsWith(`${root}/`) ? path.slice(root.length + 1).split('/') : [];
+    return names.find((name) => name !== '..' && !name.endsWith('.slice')) === unit;
+  });
+}
+
+/**
+ * A PID file names only the master, whose workers would keep serving on its ports. Workers are its descendants with the
+ * same name. If the master is an ancestor of the scout, such as sshd, they would be other users' sessions and are
+ * excluded.
+ */
+function withWorkers(master: number): number[] {
+  if (ancestryOf(process.pid).includes(master)) return [master];
+  const hasItsName = matcherOf({ comm: readTextOrEmpty(`/proc/${master}/comm`).slice(0, -1) });
+  return [master, ...allPids().filter((pid) => pid !== master && hasItsName(pid) && ancestryOf(pid).includes(master))];
+}
+
+/**
+ * A PID file that is older than the process was left by an earlier process with that PID. The file and any symbolic
+ * links in its path must belong to root or to the process's owner, so that a user cannot point it at another user's
+ * process.
+ */
+function pidsInFile(path: string): number[] {
+  try {
+    const file = statSync(path);
+    const pid = file.isFile() ? Number.parseInt(readTextOrEmpty(path), 10) : 0;
+    const bootMs = 1000 * Number(/^btime (\d+)/m.exec(readTextOrEmpty('/proc/stat'))?.[1]);
+    const isStale = file.mtimeMs + PID_FILE_SLACK_MS < bootMs + Number(startTicksOf(pid)) * MS_PER_TICK;
+    const pathSteps = path.split('/').map((_, index, parts) => lstatSync(parts.slice(0, index + 1).join('/') || '/'));
+    const isOwn = [file, ...pathSteps.filter((step) => step.isSymbolicLink())].every(
+      ({ uid }) => uid === 0 || uid === Number.parseInt(statusOf(pid, 'Uid'), 10),
+    );
+    return pid > 0 && isOwn && !isStale ? [pid] : [];
+  } catch {
+    return [];
+  }
+}

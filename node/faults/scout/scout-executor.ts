@@ -1,0 +1,250 @@
+// The fault executor of a scout. Shortly before a fault is due, it checks `scout.yaml`, starts a watchdog, has the
+// fault type compute the changes, and writes them to the journal. Only then are the changes sent to the watchdog, which
+// applies them. The executor changes the host only to heal it after a watchdog has died. Within this file, rejections
+// are thrown.
+
+import { randomBytes } from 'node:crypto';
+import { assert } from '../../base/assert.ts';
+import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
+import type { FaultExecutor } from '../scheduler/fault-executor.ts';
+import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
+import type { Fault } from '../../plan/fault-types.ts';
+import { faultConflict, otherRunConflict } from './admission.ts';
+import type { ScoutFile } from './scout-file.ts';
+import { policyViolationOf } from './fault-policy.ts';
+import type { FaultJournal } from './journal.ts';
+import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
+import { healCommand, healTag, touchedBy } from './leftovers.ts';
+import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
+import { processOf } from './processes.ts';
+import type { FaultCycle, FinalOutcome } from './watchdog.ts';
+
+export interface ScoutExecutorInit {
+  readonly file: ScoutFile;
+  readonly journal: FaultJournal;
+  readonly machine: HostRuntime;
+  readonly loadTypes: () => Promise<FaultRegistry>;
+}
+
+interface Allowed {
+  readonly type: HostFaultType<unknown>;
+  readonly options: unknown;
+}
+
+interface Job {
+  readonly task: FaultTask;
+  readonly tag: string;
+  /** Faults that are scheduled to end before this one starts, with promises of their completion. */
+  readonly earlier: ReadonlyMap<Job, Promise<void>>;
+  /** Resolves once the fault is in the journal, or never will be. */
+  readonly written: PromiseWithResolvers<void>;
+  watchdogProcess: WatchdogProcess | null;
+  isApplied: boolean;
+  cancelReason: string | null;
+}
+
+type OnOutcome = (outcome: FaultOutcome, atMs: number) => void;
+
+/** Each job has a process, even while it is only waiting to start. */
+const JOBS_MAX = 32;
+/** Two dispatches for the same swarm time can differ locally by the error of the clock offset. */
+const SAME_MOMENT_MS = 100;
+
+const newTag = (kind: 'quilt' | 'run'): string => `${kind}_${randomBytes(6).toString('hex')}`;
+
+function throwIfRejected(why: string | null): void {
+  if (why !== null) throw new Error(why);
+}
+
+export const createScoutExecutor = (init: ScoutExecutorInit): FaultExecutor => new ScoutExecutor(init);
+
+class ScoutExecutor implements FaultExecutor {
+  readonly #init: ScoutExecutorInit;
+  /** Each job with the promise of its completion. */
+  readonly #jobs = new Map<Job, Promise<void>>();
+  readonly #claimTag = newTag('run');
+  #hasClaim = false;
+  #leaseUntilMs = 0;
+  #closed: string | null = null;
+
+  constructor(init: ScoutExecutorInit) {
+    this.#init = init;
+  }
+
+  async preflight(fault: Fault, peerContext: PeerContext): Promise<string | null> {
+    try {
+      const allowed = await this.#allowed(fault, peerContext);
+      throwIfRejected(await allowed.type.missingPrerequisite(hostProbeOf(this.#init.machine), allowed.options));
+      await this.#changes(allowed, { fault, peerContext, seed: 0 }, newTag('quilt'));
+      return null;
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+
+  apply(task: FaultTask, onOutcome: OnOutcome): void {
+    const isEarlier = ({ atMs, fault }: FaultTask): boolean => atMs + fault.forMs <= task.atMs + SAME_MOMENT_MS;
+    const earlier = new Map([...this.#jobs].filter(([other]) => isEarlier(other.task)));
+    const cancelReason = this.#jobs.size < JOBS_MAX ? this.#closed : `this scout is already handling ${JOBS_MAX} faults`;
+    const job: Job = {
+      task,
+      tag: newTag('quilt'),
+      earlier,
+      written: Promise.withResolvers(),
+      watchdogProcess: null,
+      isApplied: false,
+      cancelReason,
+    };
+    const end = this.#runJob(job, onOutcome)
+      .catch(async (error) => ({ ending: await this.#recover(job, messageOf(error)), atMs: this.#init.machine.clock.nowMs() }))
+      .then(({ ending, atMs }) => {
+        this.#jobs.delete(job);
+        job.written.resolve();
+        onOutcome(ending, atMs);
+      });
+    this.#jobs.set(job, end);
+  }
+
+  heal(id: string, why: string): void {
+    for (const job of this.#jobs.keys()) {
+      if (job.task.id !== id) continue;
+      job.cancelReason = why;
+      job.watchdogProcess?.send({ heal: why });
+    }
+  }
+
+  renew(untilMs: number): void {
+    if (untilMs === this.#leaseUntilMs) return;
+    // JSON cannot represent Infinity.
+    this.#leaseUntilMs = Math.max(0, Math.min(untilMs, Number.MAX_SAFE_INTEGER));
+    for (const { watchdogProcess } of this.#jobs.keys()) watchdogProcess?.send({ leaseUntilMs: this.#leaseUntilMs });
+  }
+
+  async close(): Promise<void> {
+    this.#closed = 'the scout is shutting down';
+    for (const { task } of this.#jobs.keys()) this.heal(task.id, this.#closed);
+    await Promise.all(this.#jobs.values());
+    try {
+      if (this.#hasClaim) this.#init.journal.remove(this.#claimTag);
+    } catch {
+      // A claim expires anyway when its process exits.
+    }
+  }
+
+  async #allowed(fault: Fault, { runId }: PeerContext): Promise<Allowed> {
+    const { file, journal, loadTypes } = this.#init;
+    const type = (await loadTypes()).get(fault.type);
+    if (type === undefined)
+      throw new Error(`this scout does not support the fault ${fault.type}: install the same version of quilt-swarm as on the swarm`);
+    throwIfRejected(policyViolationOf(file, fault, type));
+    assert(type.actor === 'scout', 'faults of other actors were rejected above');
+    throwIfRejected(process.platform === 'linux' ? otherRunConflict(journal.records(), runId) : 'faults on a host need Linux');
+    return { type, options: type.options.parse(fault.options) };
+  }
+
+  async #changes(
+    { type, options }: Allowed,
+    { fault, peerContext, seed }: Omit<FaultTask, 'id' | 'atMs'>,
+    tag: string,
+  ): Promise<readonly HostChange[]> {
+    const { file, machine } = this.#init;
+    const changes = await type.changes(options, { ...peerContext, host: hostProbeOf(machine), file, tag, forMs: fault.forMs, seed });
+    if (changes.ok) return changes.value;
+    throw new Error(changes.problems.map(({ message, hint }) => (hint === undefined ? message : `${message}: ${hint}`)).join('; '));
+  }
+
+  /** If this throws, the watchdog is no longer running. */
+  async #runJob(job: Job, onOutcome: OnOutcome): Promise<{ ending: FinalOutcome; atMs: number }> {
+    const { journal, machine } = this.#init;
+    const { fault, atMs, peerContext } = job.task;
+    const allowed = await this.#allowed(fault, peerContext);
+    throwIfRejected((await allowed.type.missingPrerequisite(hostProbeOf(machine), allowed.options)) ?? job.cancelReason);
+    this.#claim(peerContext.runId);
+    const watchdogProcess = await startWatchdog(job.tag, journal.folder, atMs + fault.forMs + PROGRAM_MS_MAX, machine);
+    job.watchdogProcess = watchdogProcess;
+    watchdogProcess.send(job.cancelReason === null ? { leaseUntilMs: this.#leaseUntilMs } : { heal: job.cancelReason });
+    const dutyCycle = allowed.type.dutyCycle?.(allowed.options) ?? { onMs: fault.forMs, offMs: 0 };
+    const times = cyclesOf(job.task, dutyCycle, machine.clock.nowMs);
+    let changes: readonly HostChange[] = [];
+    for await (const message of watchdogProcess.messages) {
+      if (message.is === 'over') {
+        // A cycle may have been journaled just as the watchdog exited.
+        if (message.ending.is !== 'stuck') await healTag(journal, job.tag, machine);
+        return message;
+      }
+      if (message.is === 'made') {
+        if (!job.isApplied) onOutcome({ is: 'applied', touched: touchedBy(changes) }, message.atMs);
+        job.isApplied = true;
+        continue;
+      }
+      try {
+        changes = await this.#writeInOrder(job, allowed, watchdogProcess);
+        watchdogProcess.send({ turn: { changes, ...times.next().value } });
+      } catch (error) {
+        watchdogProcess.send({ heal: messageOf(error) });
+      }
+    }
+    throw new Error('its watchdog died');
+  }
+
+  /** Writes the claim before checking for others, so that of two concurrent scouts at least one sees the other. */
+  #claim(runId: string): void {
+    const { journal } = this.#init;
+    if (this.#hasClaim) return;
+    journal.write(this.#claimTag, processOf(process.pid), { runId, name: '', changes: [] });
+    const other = otherRunConflict(journal.records(), runId);
+    if (other !== null) journal.remove(this.#claimTag);
+    throwIfRejected(other);
+    this.#hasClaim = true;
+  }
+
+  /** If an earlier fault conflicts, retries after that fault has been healed, so this one starts slightly late. */
+  async #writeInOrder(job: Job, allowed: Allowed, watchdogProcess: WatchdogProcess): Promise<readonly HostChange[]> {
+    await Promise.all([...job.earlier.keys()].map(({ written }) => written.promise));
+    try {
+      return await this.#journalChanges(job, allowed, watchdogProcess);
+    } catch (error) {
+      if (job.earlier.size === 0) throw error;
+      await Promise.all(job.earlier.values());
+      return await this.#journalChanges(job, allowed, watchdogProcess);
+    } finally {
+      job.written.resolve();
+    }
+  }
+
+  async #journalChanges({ task, tag }: Job, allowed: Allowed, { watchdog }: WatchdogProcess): Promise<readonly HostChange[]> {
+    const { file, journal } = this.#init;
+    // Read the journal first: a fault that is healed while the type inspects the host has still affected what the type saw.
+    const before = journal.records();
+    const changes = await this.#changes(allowed, task, tag);
+    const conflict = (records = journal.records()): string | null => faultConflict(records, tag, changes, file.allow.atOnce);
+    throwIfRejected(conflict(before) ?? conflict());
+    journal.write(tag, watchdog, { runId: task.peerContext.runId, name: task.fault.name, changes });
+    // Another scout of this run may have written concurrently.
+    throwIfRejected(conflict());
+    return changes;
+  }
+
+  async #recover({ tag, watchdogProcess, isApplied }: Job, why: string): Promise<FinalOutcome> {
+    const { journal, machine } = this.#init;
+    if (watchdogProcess === null) return { is: 'refused', why };
+    try {
+      const healing = await healTag(journal, tag, machine);
+      return healing.is === 'stuck' ? healing : { is: isApplied ? 'healed' : 'refused', why };
+    } catch (error) {
+      return { is: 'stuck', why: `${why}, and ${messageOf(error)}`, commands: [healCommand(journal)] };
+    }
+  }
+}
+
+/** Cycles stay on a fixed schedule so that hosts flap in sync. A slow host skips the cycles that it missed. */
+function* cyclesOf(
+  { atMs, fault }: FaultTask,
+  { onMs, offMs }: { onMs: number; offMs: number },
+  nowMs: () => number,
+): Generator<Omit<FaultCycle, 'changes'>, never> {
+  const everyMs = onMs + offMs;
+  const last = Math.ceil(fault.forMs / Math.max(1, everyMs)) - 1;
+  for (let cycle = 0; ; cycle = Math.min(last, Math.max(cycle + 1, Math.round((nowMs() - atMs) / everyMs))))
+    yield { atMs: atMs + cycle * everyMs, forMs: Math.min(onMs, fault.forMs - cycle * everyMs), isLast: cycle >= last };
+}

@@ -1,0 +1,168 @@
+// Parses `scout.yaml`, in which the owner of a host defines its labels and processes, what is monitored, and which
+// faults are allowed. Anything that the file does not list is denied. Commands are defined only here and never in a
+// scenario, so the holder of the operator's key cannot run anything that the host's owner has not approved. Faults are
+// checked against the file in fault-policy.ts.
+
+import { readFileSync, statSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { z } from 'zod';
+import { parseLenientNumber } from '../../base/yaml/coerce.ts';
+import { pathAsWritten, withSchemaKeys } from '../../base/yaml/key-aliases.ts';
+import { keyText } from '../../base/yaml/problems.ts';
+import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import { durationSchema, nameSchema, absolutePathSchema as path, regexSchema } from '../../plan/option-schemas.ts';
+import { parsePrometheusSelector } from './meters/exposition.ts';
+
+/** Maximum entries per map, because the names become metric tags. */
+const NAMES_MAX = 32;
+const FINDERS = ['comm', 'pattern', 'pidFile', 'unit', 'cgroup'] as const;
+
+const text = z.union([z.string(), z.number(), z.boolean()]).transform(String);
+const program = z.array(text).min(1);
+
+/** A key whose lines are all commented out is null. */
+const orEmpty = <Shape extends z.ZodType>(shape: Shape) => shape.nullish().transform((given) => given ?? shape.parse({}));
+const named = <Shape extends z.ZodType>(shape: Shape) =>
+  orEmpty(z.record(nameSchema, shape).refine((map) => Object.keys(map).length <= NAMES_MAX, `at most ${NAMES_MAX} names`));
+const someOrAll = <Shape extends z.ZodType>(shape: Shape) =>
+  z
+    .union([z.literal('all'), z.array(shape)])
+    .nullish()
+    .transform((given) => given ?? []);
+
+const processSchema = z
+  .strictObject({
+    comm: z.string().min(1).optional(),
+    pattern: regexSchema.min(1).optional(),
+    pidFile: path.optional(),
+    unit: z
+      .string()
+      .regex(/^\w[\w:.@\\-]*$/, 'expected the name of one unit, such as nginx.service')
+      .transform((unit) => (/\.(service|scope)$/.test(unit) ? unit : `${unit}.service`))
+      .optional(),
+    cgroup: path
+      .refine(
+        (given) => /^(\/(?!\.\.?(\/|$))[^/]+)+$/.test(given),
+        'expected a cgroup path as shown in /proc/PID/cgroup, other than the root',
+      )
+      .optional(),
+    start: program.optional(),
+    clockFile: path.optional(),
+  })
+  .refine((given) => FINDERS.filter((key) => given[key] !== undefined).length === 1, `needs exactly one of ${FINDERS.join(', ')}`);
+
+const portsSchema = text
+  .refine((given) => /^\d+(-\d+)?$/.test(given), { error: 'expected a port or a range such as 10000-20000', abort: true })
+  .transform((given) => ({ from: Number.parseInt(given, 10), to: Number(given.split('-').at(-1)) }))
+  .refine(({ from, to }) => from >= 1 && from <= to && to <= 65_535, 'ports must be from 1 to 65535, with the lower one first');
+
+function isPeer(given: string): boolean {
+  const [, address = '', bits] = /^([\w.:-]+)(?:\/(\d+))?$/.exec(given) ?? [];
+  if (isIP(address) === 0) return bits === undefined && /^[\w.-]*[a-z][\w.-]*$/i.test(address);
+  return Number(bits ?? 0) <= (isIP(address) === 4 ? 32 : 128);
+}
+
+const labelsSchema = named(text.pipe(z.string().min(1).max(64)));
+const peerSchema = z.union([
+  z.string().refine(isPeer, 'expected an address, a network such as 10.0.0.0/8, or a host name'),
+  z.record(nameSchema, text),
+]);
+
+const selectorSchema = z.string().transform((given, { issues }) => {
+  const selector = parsePrometheusSelector(given);
+  if (selector === null) issues.push({ code: 'custom', input: given, message: 'expected NAME or NAME{label="value",other!="value"}' });
+  return selector ?? z.NEVER;
+});
+
+const exporterSchema = z.strictObject({
+  url: z.url({ protocol: /^https?$/, error: 'expected an address such as http://127.0.0.1:9100/metrics' }),
+  series: named(selectorSchema).refine(
+    (series) => Object.keys(series).length > 0,
+    'list the series to collect, such as { calls: mixer_calls }',
+  ),
+  every: durationSchema.prefault('1s'),
+});
+
+const watchSchema = z.strictObject({
+  exporters: named(exporterSchema),
+  logs: named(z.strictObject({ file: path, match: regexSchema })),
+});
+
+const allowSchema = z.strictObject({
+  faults: someOrAll(nameSchema),
+  processes: someOrAll(nameSchema),
+  ports: someOrAll(portsSchema),
+  peers: someOrAll(peerSchema),
+  paths: z.array(path).default([]),
+  commands: named(z.strictObject({ run: program, undo: program, healed: program.optional() })),
+  /** In milliseconds. */
+  longest: durationSchema.prefault('5m'),
+  atOnce: z
+    .preprocess((given) => (typeof given === 'string' ? (parseLenientNumber(given) ?? given) : given), z.int().min(1).max(16))
+    .default(1),
+});
+
+const fileSchema = z.strictObject({
+  labels: labelsSchema,
+  processes: named(processSchema),
+  watch: orEmpty(watchSchema),
+  allow: orEmpty(allowSchema),
+});
+
+export type ScoutFile = z.output<typeof fileSchema>;
+export type NamedProcess = z.output<typeof processSchema>;
+
+/** The configuration of a scout without a file, which only monitors. */
+export const MONITOR_ONLY: ScoutFile = fileSchema.parse({});
+
+/** `types` lists the existing fault types, so that a misspelled one is reported immediately. */
+export function readScoutFile(file: string, types?: readonly string[]): Result<ScoutFile> {
+  const unread = (message: string) => fail({ code: 'QUILT_FILE', file, message, hint: "pass the path of the host's scout.yaml" });
+  let bytes: Uint8Array;
+  try {
+    const state = statSync(file);
+    if (!state.isFile()) return unread('is not a file');
+    if (state.size > SCENARIO_BYTES_MAX) return unread('is larger than 1 MiB');
+    bytes = readFileSync(file);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    return unread(code === 'ENOENT' ? 'the file does not exist' : `cannot be read: ${message}`);
+  }
+  const decoded = decodeText(bytes);
+  return decoded.ok ? parseScoutFile(decoded.value.text, file, types) : fail(...decoded.problems.map((problem) => ({ ...problem, file })));
+}
+
+export function parseScoutFile(written: string, file: string, types?: readonly string[]): Result<ScoutFile> {
+  const source = parseYamlSource(written, file);
+  if (!source.ok) return source;
+  const { value: root, problems, positionOf } = source.value;
+  const duplicates: ScenarioFinding[] = [];
+  const value = withSchemaKeys(fileSchema, root, [], duplicates);
+  const parsed = fileSchema.safeParse(value ?? {});
+  const findings = parsed.success
+    ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
+    : findingsOf(parsed.error.issues, fileSchema, value, []);
+  const placed = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
+    const at = pathAsWritten(root, found);
+    return { ...finding, file, key: keyText(at), ...positionOf(at, part) };
+  });
+  return parsed.success && problems.length + placed.length === 0 ? ok(parsed.data) : fail(...problems, ...placed);
+}
+
+function unknownNames({ allow }: ScoutFile, key: 'faults' | 'processes', known: readonly string[] | undefined): ScenarioFinding[] {
+  const names = allow[key];
+  if (names === 'all' || known === undefined) return [];
+  return names
+    .filter((name) => !known.includes(name))
+    .map((name) => ({
+      path: ['allow', key, names.indexOf(name)],
+      part: 'value',
+      code: 'QUILT_SCOUT_UNKNOWN_NAME',
+      message: `${name} is ${key === 'faults' ? 'not a fault type' : 'not defined under processes'}`,
+      hint: known.length === 0 ? `add processes: { ${name}: { comm: ${name} } }` : suggestion(name, known),
+    }));
+}

@@ -1,0 +1,27 @@
+// Checks that systemd would stop only the selected unit and could start it again. A stop propagates to dependent units,
+// but a start does not bring them back (systemd.unit(5)), and `scout.yaml` has allowed only the one unit.
+
+import type { HostProbe } from '../fault.ts';
+
+const DEPENDENT_PROPERTIES = {
+  SIGTERM: ['BoundBy', 'RequiredBy', 'RequisiteOf', 'ConsistsOf', 'PropagatesStopTo'],
+  SIGKILL: ['BoundBy'],
+} as const;
+
+/** Returns why the unit must not be stopped, or null if it is safe. */
+export async function unitStopBlocker(unit: string, signal: keyof typeof DEPENDENT_PROPERTIES, host: HostProbe): Promise<string | null> {
+  const systemctl = (command: string, name: string) => host.query({ run: ['systemctl', '--no-ask-password', command, '--', name] });
+  const { code, out } = await systemctl('show', unit);
+  if (code !== 0) return `systemctl show failed for ${unit}`;
+  const property = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(out)?.[1] ?? '';
+  if (property('Transient') === 'yes') return `${unit} is transient, so systemd removes it when it stops`;
+  if (property('CanStart') === 'no' || property('LoadState') === 'masked') return `systemd would refuse to start ${unit} again`;
+  // Names with a backslash are shell-quoted.
+  const names = DEPENDENT_PROPERTIES[signal]
+    .flatMap((name) => property(name).match(/[^\s"]+/g) ?? [])
+    .map((name) => name.replaceAll('\\\\', '\\'));
+  for (const other of new Set(names))
+    if ((await systemctl('is-active', other)).code === 0)
+      return `systemd would stop ${other} along with ${unit}, and would not start it again`;
+  return null;
+}

@@ -1,0 +1,59 @@
+// Undoes changes in reverse order and trusts only their checks: a change is healed if it is gone, even if its undo
+// failed, and stuck if it remains, even if its undo succeeded. A stuck change does not prevent the others from being
+// undone. The watchdog, a scout that has lost its watchdog, and `quilt-swarm heal` all use this code.
+
+import type { HostChange } from '../fault.ts';
+import type { FaultOutcome } from '../../core/fault-injection.ts';
+import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
+import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+
+export type HealResult = Extract<FaultOutcome, { is: 'healed' | 'stuck' }>;
+
+const ATTEMPTS = 3;
+const RETRY_DELAY_MS = 250;
+const SETTLE_MS = 1000;
+const SETTLE_MS_SLOW = 30_000;
+
+export async function undoAll(changes: readonly HostChange[], machine: HostRuntime): Promise<HealResult> {
+  const reasons: string[] = [];
+  const commands: string[] = [];
+  for (const change of changes.toReversed()) {
+    const failure = await undo(change, machine);
+    if (failure === null) continue;
+    reasons.push(`${change.what}: ${failure}`);
+    commands.push(...change.undo.flatMap(shellCommandsOf));
+  }
+  return reasons.length === 0 ? { is: 'healed' } : { is: 'stuck', why: reasons.join('; '), commands };
+}
+
+/** Returns why the change could not be undone, or null on success. */
+async function undo(
+  { undo: actions, isGone: check, isAlwaysUndone, isSlow, lookAgainMs }: HostChange,
+  machine: HostRuntime,
+): Promise<string | null> {
+  const { clock } = machine;
+  let checkFailure = 'the original state was not restored';
+  const isGone = async (): Promise<boolean> => {
+    try {
+      if (check === null || !(await isCheckMet(check, machine))) return false;
+      if (lookAgainMs === undefined) return true;
+      await clock.until(clock.nowMs() + lookAgainMs);
+      return await isCheckMet(check, machine);
+    } catch (error) {
+      checkFailure = messageOf(error);
+      return false;
+    }
+  };
+  if (!isAlwaysUndone && (await isGone())) return null;
+  for (let attempt = 1; ; attempt++) {
+    const failures: string[] = [];
+    for (const action of actions) await performAction(action, machine).catch((error) => failures.push(messageOf(error)));
+    // A successful undo is not repeated, because it might start a service twice.
+    if (failures.length === 0)
+      return check === null || (await pollUntil(clock, isSlow ? SETTLE_MS_SLOW : SETTLE_MS, isGone))
+        ? null
+        : `the undo ran, but ${checkFailure}`;
+    if (await pollUntil(clock, RETRY_DELAY_MS, isGone)) return null;
+    if (attempt === ATTEMPTS) return failures.join(', ');
+  }
+}

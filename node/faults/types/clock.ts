@@ -1,0 +1,61 @@
+// Fault `clock`: shifts the wall clock of one process and restores it afterwards, without touching the host's clock.
+// The process must run under libfaketime, which reads the offset from a file. `scout.yaml` names that file, because
+// taking it from the process's environment would let the process make root write to any path.
+
+import { lstatSync } from 'node:fs';
+import { z } from 'zod';
+import { formatDuration, parseDuration } from '../../base/duration.ts';
+import { ok } from '../../base/errors.ts';
+import { nameSchema } from '../../plan/option-schemas.ts';
+import { readPlainFile } from '../scout/actions.ts';
+import { readTextOrEmpty } from '../scout/processes.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const stepMsOf = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
+
+const options = z.strictObject({
+  process: nameSchema,
+  by: z
+    .string()
+    .refine((text) => Math.abs(stepMsOf(text)) >= 1, 'expected an offset such as +1h or -30s, of at most one week')
+    .transform(stepMsOf),
+});
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'clock',
+  actor: 'scout',
+  summary: 'shifts the clock of a process that runs under libfaketime',
+  options,
+  example: { process: 'mixer', by: '+1h' },
+  describe: ({ process, by }) => `the clock of ${process} is ${formatDuration(Math.abs(by))} ${by < 0 ? 'behind' : 'ahead'}`,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  async changes({ process, by }, context) {
+    const victim = targetProcessesOf(process, context);
+    if (!victim.ok) return victim;
+    const file = victim.value.named.clockFile;
+    if (file === undefined)
+      return faultRejection(`${process} has no clockFile in scout.yaml`, 'set clockFile to the FAKETIME_TIMESTAMP_FILE of the process');
+    if (!victim.value.all.some(({ pid }) => readTextOrEmpty(`/proc/${pid}/maps`).includes('libfaketime')))
+      return faultRejection(
+        `${process} does not run under libfaketime`,
+        `start it with libfaketime in LD_PRELOAD, FAKETIME_TIMESTAMP_FILE=${file} and FAKETIME_NO_CACHE=1`,
+      );
+    const before = lstatSync(file, { throwIfNoEntry: false })?.isFile() ? readPlainFile(file) : '';
+    if (!/^[+-]\d+(\.\d+)?\s*$/.test(before)) return faultRejection(`${file} is not a file with an offset in seconds`, 'write +0 into it');
+    const offsetS = Number(before) + by / 1000;
+    const ours = `${offsetS < 0 ? '' : '+'}${offsetS}`;
+    const what = `the offset in ${file}`;
+    return ok([
+      {
+        what,
+        holds: what,
+        make: [{ write: file, text: `${ours}\n` }],
+        undo: [{ write: file, text: before }],
+        isGone: { file, lacksLine: ours },
+        outlivesBoot: true,
+      },
+    ]);
+  },
+};

@@ -1,0 +1,39 @@
+// Fault `cpu-hog`: starts a process that keeps cores busy, either as a noisy neighbor or within the quota of a
+// service's cgroup. It runs at normal priority, so the scheduler divides the cores between it and the service.
+
+import { availableParallelism } from 'node:os';
+import { z } from 'zod';
+import { nameSchema, percentageSchema } from '../../plan/option-schemas.ts';
+import { plural } from '../../stats/units.ts';
+import { hogChanges } from '../scout/cgroups.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { noPrerequisites } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+/** Size limit of Node's thread pool. */
+const CORES_MAX = 1024;
+const coresSchema = z.union([z.int().min(1).max(CORES_MAX), z.literal('all')]);
+
+const options = withShortForm(
+  'cores',
+  coresSchema,
+  z.strictObject({
+    cores: coresSchema.default('all'),
+    load: percentageSchema.refine((share) => share >= 0.01, 'at least 1%').prefault('100%'),
+    within: nameSchema.optional(),
+  }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'cpu-hog',
+  actor: 'scout',
+  summary: 'keeps cores busy, next to a service or within its cgroup',
+  options,
+  example: { cores: 1, load: '50%', within: 'mixer' },
+  describe: ({ cores, load, within }) =>
+    `${cores === 'all' ? 'all cores' : plural(cores, 'core')} ${Math.round(load * 100)}% busy${within === undefined ? '' : ` within ${within}`}`,
+  scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
+  missingPrerequisite: noPrerequisites,
+  changes: async ({ cores, load, within }, context) =>
+    hogChanges({ cores: cores === 'all' ? availableParallelism() : cores, load }, within, context),
+};

@@ -1,0 +1,33 @@
+// Fault `crash-loop`: kills a service repeatedly. Each crash is a separate journal entry that records the processes at
+// that moment, and ends with the service running again.
+
+import { z } from 'zod';
+import { formatDuration } from '../../base/duration.ts';
+import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+/** Time needed to start the service, verify that it runs, and journal the next crash. */
+const UP_MS_MIN = 1000;
+
+const options = withShortForm(
+  'process',
+  z.string(),
+  z
+    .strictObject({ process: nameSchema, every: durationSchema.prefault('10s'), down: durationSchema.prefault('1s') })
+    .refine(({ every, down }) => every >= down + UP_MS_MIN, { path: ['every'], error: 'must be at least 1s longer than down' }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'crash-loop',
+  actor: 'scout',
+  summary: 'repeatedly kills and restarts a process or unit',
+  options,
+  example: { process: 'mixer', every: '2s' },
+  describe: ({ process, every }) => `${process} crashes every ${formatDuration(every)}`,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  dutyCycle: ({ every, down }) => ({ onMs: down, offMs: every - down }),
+  changes: ({ process }, context) => restartChanges(process, 'SIGKILL', context),
+};

@@ -1,0 +1,54 @@
+// Fault `delay`: delays the packets that a host sends, using netem (tc-netem(8)). Jitter adds a uniformly distributed
+// offset to each packet, so packets can be reordered.
+
+import { z } from 'zod';
+import { formatDuration } from '../../base/duration.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
+import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
+import { type FaultQueue, missingForQueues, queueChanges } from '../scout/network/queues.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const DELAY_MS_MAX = 60_000;
+/** netem stores jitter as nanoseconds in 31 bits. */
+const JITTER_MS_MAX = 2000;
+/** Maximum packets queued in kernel memory; more are dropped. netem's default of 1,000 holds only 100 ms of 200 calls. */
+const PACKETS_MAX = 100_000;
+/** The traffic class requires a rate. This one is high enough to have no effect. */
+const RATE_BPS = 100e9;
+
+const options = withShortForm(
+  'by',
+  amountSchema,
+  z
+    .strictObject({
+      by: durationSchema.refine((ms) => ms > 0 && ms <= DELAY_MS_MAX, `must be more than 0 and at most ${formatDuration(DELAY_MS_MAX)}`),
+      jitter: durationSchema.refine((ms) => ms <= JITTER_MS_MAX, `at most ${formatDuration(JITTER_MS_MAX)}`).prefault('0s'),
+      peers: peersSchema.optional(),
+      ...trafficFilterFields,
+    })
+    .refine(({ by, jitter }) => !(jitter > by), {
+      path: ['jitter'],
+      message: 'must not exceed `by`, because a delay cannot be negative',
+    }),
+);
+type Delay = z.output<typeof options>;
+
+const queueOf = ({ by, jitter }: Delay): FaultQueue => ({
+  rateBps: RATE_BPS,
+  qdisc: `netem limit ${PACKETS_MAX} delay ${Math.round(by * 1000)}us ${Math.round(jitter * 1000)}us`,
+});
+
+export const faultType: HostFaultType<Delay> = {
+  type: 'delay',
+  actor: 'scout',
+  summary: 'delays the packets that a host sends, with optional jitter',
+  options,
+  example: { by: '100ms', jitter: '20ms' },
+  describe(delay) {
+    const jitter = delay.jitter > 0 ? ` with ${formatDuration(delay.jitter)} jitter` : '';
+    return `${formatDuration(delay.by)} delay${jitter} ${trafficText({ ...delay, direction: 'out' })}`;
+  },
+  scope: trafficScopeOf,
+  missingPrerequisite: (host) => missingForQueues(host, 'netem'),
+  changes: (delay, context) => queueChanges(delay, queueOf(delay), context),
+};

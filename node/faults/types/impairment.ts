@@ -1,0 +1,47 @@
+// Fault `impairment`: temporarily degrades the last-mile network of a fraction of the endpoints. It takes the same
+// options as a group's `impairment`. It needs no scout and no privileges, because the generator impairs its own
+// packets.
+
+import { z } from 'zod';
+import { checkImpairment, impairmentOf, impairmentSchema, type LinkConditions, percentText, presetSchema } from '../../plan/impairment.ts';
+import { affectedCallersText, groupsSchema } from '../../plan/client-fault.ts';
+import type { ClientFaultType } from '../fault.ts';
+
+const longFormSchema = impairmentSchema.extend({ groups: groupsSchema.optional() }).superRefine(checkImpairment);
+type Options = z.output<typeof longFormSchema>;
+
+const selectionOf = ({ groups = [], share = 1 }: Options) => ({ groups, share });
+
+function conditionsText(conditions: LinkConditions | null): string {
+  if (conditions === null) return '';
+  const { loss, bursts, delayMs, jitterMs, reorder, duplicate, rateBps } = conditions;
+  const phrases = [
+    loss > 0 && `${percentText(loss)} loss`,
+    bursts !== null && `bursts of ${bursts.lengthMs} ms`,
+    delayMs > 0 && `${delayMs} ms delay`,
+    jitterMs > 0 && `${jitterMs} ms jitter`,
+    reorder > 0 && `${percentText(reorder)} reordered`,
+    duplicate > 0 && `${percentText(duplicate)} duplicated`,
+    rateBps !== null && `${rateBps / 1000} kbit/s`,
+  ];
+  return phrases.filter(Boolean).join(', ');
+}
+
+function networkText(options: Options): string {
+  const { preset, groups: _groups, share: _share, ...overrides } = options;
+  if (preset !== undefined && Object.keys(overrides).length === 0) return preset;
+  const impairment = impairmentOf(options);
+  const up = conditionsText(impairment.up);
+  const down = conditionsText(impairment.down);
+  return up === down ? `${up} each way` : [up && `${up} up`, down && `${down} down`].filter(Boolean).join('; ');
+}
+
+export const faultType: ClientFaultType<Options> = {
+  type: 'impairment',
+  actor: 'callers',
+  summary: 'adds loss, delay, jitter or a bandwidth limit to the last mile of a fraction of the endpoints',
+  options: z.union([presetSchema, longFormSchema]).transform((written) => (typeof written === 'string' ? { preset: written } : written)),
+  example: { share: '20%', loss: '5%', delay: '80ms' },
+  describe: (options) => `the network of ${affectedCallersText(selectionOf(options))}: ${networkText(options)}`,
+  toClientFault: (options) => ({ ...selectionOf(options), what: impairmentOf(options) }),
+};

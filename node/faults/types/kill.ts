@@ -1,0 +1,33 @@
+// Fault `kill`: crashes a process. Nothing is undone, because the test is whether the system recovers automatically.
+// Use `restart` if the scout should start the service again.
+
+import { z } from 'zod';
+import { ok } from '../../base/errors.ts';
+import { nameSchema } from '../../plan/option-schemas.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const options = withShortForm(
+  'process',
+  z.string(),
+  z.strictObject({ process: nameSchema, signal: z.enum(['KILL', 'TERM', 'INT', 'ABRT', 'SEGV']).default('KILL') }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'kill',
+  actor: 'scout',
+  summary: 'kills a process or unit, and leaves recovery to its supervisor',
+  options,
+  example: 'mixer',
+  describe: ({ process, signal }) => `${process} ${signal === 'KILL' ? 'is killed' : `gets SIG${signal}`}`,
+  isInstantaneous: () => true,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  async changes({ process, signal }, context) {
+    const victim = targetProcessesOf(process, context);
+    if (!victim.ok) return victim;
+    const { what, all } = victim.value;
+    return ok([{ what, make: [{ signal: `SIG${signal}`, to: all }], undo: [], isGone: null, holds: `the process ${process}` }]);
+  },
+};

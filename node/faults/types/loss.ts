@@ -1,0 +1,39 @@
+// Fault `loss`: drops a fraction of a host's packets in the selected directions. The kernel picks the packets at
+// random, so the run's seed does not reproduce the selection.
+
+import { z } from 'zod';
+import { percentageSchema } from '../../plan/option-schemas.ts';
+import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
+import {
+  amountSchema,
+  directionSchema,
+  peersSchema,
+  trafficFilterFields,
+  trafficScopeOf,
+  trafficText,
+  withShortForm,
+} from '../scout/network/options.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const options = withShortForm(
+  'share',
+  amountSchema,
+  z.strictObject({
+    share: percentageSchema.refine((share) => share >= 1e-5, 'at least 0.001%'),
+    peers: peersSchema.optional(),
+    direction: directionSchema,
+    ...trafficFilterFields,
+  }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'loss',
+  actor: 'scout',
+  summary: "drops a fraction of a host's packets",
+  options,
+  example: '10%',
+  describe: (loss) => `${Number((loss.share * 100).toFixed(4))}% loss ${trafficText(loss)}`,
+  scope: trafficScopeOf,
+  missingPrerequisite: (host, { share }) => missingForDrops(host, share),
+  changes: (loss, context) => dropOnPath(loss, context, loss.share),
+};

@@ -1,0 +1,33 @@
+// Fault `memory-leak`: starts a process that allocates memory at a constant rate and keeps it, either from the host or
+// within the limit of a service's cgroup. When memory runs out, the kernel's OOM killer picks this process first, which
+// ends the fault.
+
+import { z } from 'zod';
+import { durationSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
+import { formatBytes } from '../../stats/units.ts';
+import { hogChanges } from '../scout/cgroups.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { noPrerequisites } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const options = withShortForm(
+  'size',
+  z.string(),
+  z.strictObject({
+    size: sizeSchema.refine((bytes) => bytes >= 1e6, 'at least 1MB'),
+    over: durationSchema.optional(),
+    within: nameSchema.optional(),
+  }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'memory-leak',
+  actor: 'scout',
+  summary: 'consumes a growing amount of memory, next to a service or within its cgroup',
+  options,
+  example: { size: '50MB', within: 'mixer' },
+  describe: ({ size, within }) => `a memory leak of ${formatBytes(size)}${within === undefined ? '' : ` within ${within}`}`,
+  scope: ({ within }) => ({ processes: within === undefined ? [] : [within] }),
+  missingPrerequisite: noPrerequisites,
+  changes: async ({ size, over, within }, context) => hogChanges({ bytes: size, overMs: over ?? context.forMs / 2 }, within, context),
+};

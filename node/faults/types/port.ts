@@ -1,0 +1,34 @@
+// Fault `port`: closes ports of this host to all peers, while the program behind them keeps running. Open connections
+// break with their next packet. The same port on other hosts stays reachable; use `dependency` to block that.
+
+import { z } from 'zod';
+import { closeOwnPorts, missingForMode } from '../scout/network/drops.ts';
+import {
+  modeSchema,
+  modeText,
+  portSchema,
+  portsSchema,
+  protocolSchema,
+  serviceText,
+  trafficScopeOf,
+  withShortForm,
+} from '../scout/network/options.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const options = withShortForm(
+  'ports',
+  z.union([portSchema, z.array(portSchema)]),
+  z.strictObject({ ports: portsSchema, protocol: protocolSchema.optional(), mode: modeSchema.default('refusing') }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'port',
+  actor: 'scout',
+  summary: 'closes ports of a host',
+  options,
+  example: 5060,
+  describe: (port) => `the host ${modeText(port.mode)} on ${serviceText(port)}`,
+  scope: trafficScopeOf,
+  missingPrerequisite: missingForMode,
+  changes: (port, context) => closeOwnPorts(port, port.mode, context),
+};

@@ -1,0 +1,27 @@
+// Fault `restart`: stops a service for the duration of the fault and then starts it again, with its command from
+// `scout.yaml` or through systemd. If a supervisor restarts it earlier, the fault is shorter and the service is not
+// started twice.
+
+import { z } from 'zod';
+import { nameSchema } from '../../plan/option-schemas.ts';
+import { withShortForm } from '../scout/network/options.ts';
+import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
+import type { HostFaultType } from '../fault.ts';
+
+const options = withShortForm(
+  'process',
+  z.string(),
+  z.strictObject({ process: nameSchema, signal: z.enum(['TERM', 'KILL']).default('TERM') }),
+);
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'restart',
+  actor: 'scout',
+  summary: 'stops a process or unit, and starts it again afterwards',
+  options,
+  example: 'mixer',
+  describe: ({ process, signal }) => `${process} is ${signal === 'KILL' ? 'killed' : 'shut down'} and restarted`,
+  scope: ({ process }) => ({ processes: [process] }),
+  missingPrerequisite: noPrerequisites,
+  changes: ({ process, signal }, context) => restartChanges(process, `SIG${signal}`, context),
+};

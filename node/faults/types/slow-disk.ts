@@ -1,0 +1,80 @@
+// Fault `slow-disk`: throttles the reads and writes of a service's cgroup on one disk. Any previous limit is restored
+// afterwards. With cgroup v1, only direct and synchronous writes are throttled, not those that go to the page cache.
+
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { ok } from '../../base/errors.ts';
+import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
+import { formatBytes } from '../../stats/units.ts';
+import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
+import { readTextOrEmpty } from '../scout/processes.ts';
+import { faultRejection, realFolderOf, targetProcessesOf } from '../scout/fault-targets.ts';
+import type { HostChange, HostFaultType } from '../fault.ts';
+
+const options = z.strictObject({
+  process: nameSchema,
+  path: absolutePathSchema,
+  rate: sizeSchema.refine((bytes) => bytes >= 1000, 'at least 1kB'),
+});
+
+const FILES = { 1: ['blkio.throttle.read_bps_device', 'blkio.throttle.write_bps_device'], 2: ['io.max'] } as const;
+
+/** Returns `major:minor` of the whole disk, because a partition cannot be throttled. Returns '' if the folder is not on a block device. */
+function diskOf(folder: string): string {
+  const { dev } = statSync(folder);
+  // makedev(3)
+  const block = `/sys/dev/block/${(dev >>> 8) & 0xfff}:${(dev & 0xff) | ((dev >>> 12) & 0xfff00)}`;
+  return readTextOrEmpty(existsSync(`${block}/partition`) ? `${block}/../dev` : `${block}/dev`).trim();
+}
+
+/** An existing limit that is already lower is kept. */
+export function throttlesOf({ version, folder }: Cgroup, disk: string, rate: number): HostChange[] {
+  const unlimited = version === 1 ? `${disk} 0` : `${disk} rbps=max wbps=max riops=max wiops=max`;
+  return FILES[version].flatMap((name) => {
+    const file = join(folder, name);
+    const before = new RegExp(`^${disk} .*`, 'm').exec(readTextOrEmpty(file))?.[0] ?? unlimited;
+    const ours = before.replace(/(?<= |bps=)(\d+|max)\b/g, (old) => String(Math.min(rate, Number(old) || rate)));
+    if (ours === before) return [];
+    const what = `disk ${disk} in ${file}`;
+    return {
+      what,
+      holds: what,
+      make: [{ write: file, text: ours }],
+      undo: [{ write: file, text: before }],
+      isGone: { file, lacksLine: ours },
+    };
+  });
+}
+
+export const faultType: HostFaultType<z.output<typeof options>> = {
+  type: 'slow-disk',
+  actor: 'scout',
+  summary: 'throttles a disk for a unit or cgroup',
+  options,
+  example: { process: 'mixer', path: '/srv/recordings', rate: '1MB' },
+  describe: ({ process, path, rate }) => `${process} is limited to ${formatBytes(rate)} per second on the disk of ${path}`,
+  scope: ({ process, path }) => ({ processes: [process], paths: [path] }),
+  missingPrerequisite: async () =>
+    cgroupOf(process.pid, 'blkio') === null ? 'no cgroups are mounted: start the scout on the host itself' : null,
+  async changes({ process: name, path, rate }, context) {
+    const victim = targetProcessesOf(name, context);
+    if (!victim.ok) return victim;
+    const folder = realFolderOf(path, context);
+    if (!folder.ok) return folder;
+    const disk = diskOf(folder.value);
+    if (disk === '') return faultRejection(`${path} is not on a block device`, 'choose a folder on ext4 or XFS');
+    const { named, oldest } = victim.value;
+    const own = named.unit === undefined ? named.cgroup : `/${named.unit}`;
+    if (own === undefined)
+      return faultRejection(`the cgroup of ${name} may contain other processes`, 'identify it by unit or cgroup in scout.yaml');
+    const cgroup = cgroupOf(oldest.pid, 'blkio');
+    if (cgroup === null || !`${cgroup.path}/`.includes(`${own}/`) || !isWritable(join(cgroup.folder, FILES[cgroup.version][0])))
+      return faultRejection(
+        `${name} has no io controller that the scout can write to`,
+        'set IOAccounting=yes in its unit, and start the scout as root',
+      );
+    const changes = throttlesOf(cgroup, disk, rate);
+    return changes.length > 0 ? ok(changes) : faultRejection(`${name} is already limited to that rate or less`, 'use a lower rate');
+  },
+};

@@ -1,0 +1,222 @@
+// The schema of one HTTP request in a scenario, shared by journey requests, the calls before and after an endpoint
+// session, and meeting provisioning and teardown. Each use builds its schema from `callFields` and overrides the
+// defaults that it needs (method, statuses, timeout). `validateCall` checks the rules that span several keys.
+//
+// Keys added in later releases must not have defaults: plans are compared by their parsed form, so nodes of all
+// releases must parse a scenario identically.
+
+import { z } from 'zod';
+import {
+  durationSchema,
+  headerNameSchema,
+  headersSchema,
+  jsonPathSchema,
+  jsonSchema,
+  nameSchema,
+  regexSchema,
+  statusesSchema,
+  thinkSchema,
+} from './option-schemas.ts';
+
+const CHECK_KINDS = ['status', 'header', 'json', 'bodyContains', 'bodyMatches', 'durationBelow'] as const;
+const COMPARISONS = ['equals', 'contains', 'matches', 'exists'] as const;
+
+const kindsOf = (written: object, kinds: readonly string[]): string[] => kinds.filter((kind) => kind in written);
+
+/** One assertion on a response. */
+export const checkSchema = z
+  .strictObject({
+    name: z.string().max(80).optional().describe('Value of the `check` tag on its samples. Default: a description of the check.'),
+    status: statusesSchema.optional(),
+    header: headerNameSchema.optional().describe('Response header to test with equals, contains, matches or exists.'),
+    json: jsonPathSchema.optional().describe('JSON path of the value to test with equals, contains, matches or exists.'),
+    bodyContains: z.string().min(1).optional(),
+    bodyMatches: regexSchema.optional(),
+    durationBelow: durationSchema.optional(),
+    equals: jsonSchema.optional(),
+    contains: z.string().optional(),
+    matches: regexSchema.optional(),
+    exists: z.boolean().optional(),
+  })
+  .refine((check) => kindsOf(check, CHECK_KINDS).length === 1, { message: `a check needs exactly one of: ${CHECK_KINDS.join(', ')}` })
+  .refine((check) => 'header' in check || 'json' in check || kindsOf(check, COMPARISONS).length === 0, {
+    message: 'equals, contains, matches and exists require header or json',
+  });
+
+const CAPTURE_SOURCES = ['json', 'header', 'regex', 'text'] as const;
+
+const isMatchedHeader = (capture: object): boolean =>
+  kindsOf(capture, CAPTURE_SOURCES).length === 2 && 'header' in capture && 'regex' in capture;
+
+/** Selects a value in a response. */
+export const captureSchema = z.union([
+  jsonPathSchema.describe('Short for {json: ...}.'),
+  z
+    .strictObject({
+      json: jsonPathSchema.optional(),
+      header: headerNameSchema.optional(),
+      regex: regexSchema
+        .optional()
+        .describe('Matched against the body, or against `header`. Captures the first group, or else the whole match.'),
+      text: z.literal(true).optional().describe('The whole body.'),
+      where: z
+        .record(z.string().min(1), z.union([z.string(), z.number(), z.boolean(), z.null()]))
+        .optional()
+        .describe('Keeps the items of the list at `json` that match all of these conditions: `status: open`, `owner.id: ${data.id}`.'),
+      pick: z.enum(['first', 'last', 'random']).optional().describe('Which list item or regex match to use. Default: first.'),
+      value: jsonPathSchema.optional().describe('Part of the item to capture, such as $.id. Default: the whole item.'),
+      optional: z.boolean().optional().describe('A missing value is not a failure, such as the next-page link on the last page.'),
+    })
+    .refine((capture) => kindsOf(capture, CAPTURE_SOURCES).length === 1 || isMatchedHeader(capture), {
+      message: 'a capture needs exactly one of: json, header, regex, text; or header together with regex',
+    })
+    .refine((capture) => 'json' in capture || kindsOf(capture, ['where', 'value']).length === 0, {
+      message: 'where and value require json, because they select from the items of a list',
+    })
+    .refine((capture) => 'json' in capture || 'regex' in capture || !('pick' in capture), {
+      message: 'pick requires json or regex',
+    }),
+]);
+
+const capturesSchema = z.record(nameSchema, captureSchema);
+
+export const methodSchema = z
+  .string()
+  .regex(/^[A-Za-z]{1,20}$/, 'must be a method such as POST')
+  .toUpperCase();
+
+/** A URL in a context that has no base URL. */
+export const absoluteUrlSchema = z
+  .string()
+  .min(1)
+  .refine((url) => !url.startsWith('/'), { message: 'must be an absolute URL here, such as ${targets.NAME}/path' })
+  .describe('May contain ${...}.');
+
+/** Scenario files are written as ./relative/paths, and are included in the bundle. */
+const fileSchema = z.string().regex(/^\.{1,2}\/./, 'expected ./file, relative to the scenario');
+
+/** Query or form fields. A list repeats the field. */
+const formSchema = z.record(z.string(), z.union([z.string(), z.array(z.string()).max(100)]));
+
+const partSchema = z.union([
+  z.string(),
+  z.strictObject({
+    file: fileSchema,
+    name: z.string().min(1).optional().describe('File name to send. Default: the name of the file. May contain ${...}.'),
+    type: z.string().min(1).optional().describe('Content type. Default: derived from the file extension.'),
+  }),
+  z.strictObject({
+    text: z.string(),
+    type: z.string().min(1).describe('Content type of the part.'),
+    name: z.string().min(1).optional().describe('File name to send, so that the part is treated as a file. May contain ${...}.'),
+  }),
+]);
+
+const loginSchema = z.strictObject({ user: z.string(), password: z.string() });
+
+/** Authentication credentials. Strings may contain ${...}. */
+export const authSchema = z
+  .strictObject({
+    basic: loginSchema.optional(),
+    bearer: z.string().min(1).optional().describe('Bearer token, such as ${captured.token}.'),
+    digest: loginSchema.optional().describe('Responds to a 401 challenge, then sends credentials preemptively.'),
+  })
+  .refine((auth) => Object.keys(auth).length === 1, { message: 'auth needs exactly one of: basic, bearer, digest' });
+
+/** Connection options, shared by all endpoint types that connect to a target. */
+export const linkFields = {
+  insecureTls: z.boolean().optional().describe('Accept any certificate.'),
+  tls: z
+    .strictObject({
+      ca: fileSchema.optional().describe('CA certificates (PEM) to trust in addition to the system ones.'),
+      cert: fileSchema.optional().describe('Client certificate with its chain (PEM).'),
+      key: fileSchema.optional().describe('Private key of the client certificate (PEM).'),
+      pfx: fileSchema.optional().describe('Client certificate and key in one file (PKCS #12), instead of cert and key.'),
+      passphrase: z.string().optional().describe('Passphrase of the key or the pfx file.'),
+      serverName: z.string().min(1).optional().describe('Server name to send (SNI) and verify, instead of the host in the URL.'),
+    })
+    .refine((tls) => 'cert' in tls === 'key' in tls, { message: 'cert and key must be given together' })
+    .refine((tls) => !('pfx' in tls && 'cert' in tls), { message: 'give the client certificate either as pfx or as cert and key' })
+    .optional(),
+  proxy: z
+    .string()
+    .refine((url) => url.includes('${') || /^https?:$/.test(URL.parse(url)?.protocol ?? ''), {
+      message: 'expected a proxy such as http://user:password@host:3128',
+    })
+    .optional()
+    .describe('Forward proxy for all connections.'),
+};
+
+export type LinkOptions = z.output<z.ZodObject<typeof linkFields>>;
+
+export const callFields = {
+  name: z.string().max(80).optional().describe('Value of the `name` tag on every sample. Default: the method and URL as written.'),
+  method: methodSchema.optional(),
+  url: z.string().min(1).describe('May contain ${...}.'),
+  query: formSchema.optional().describe('Query parameters, encoded and appended to the URL. Values may contain ${...}.'),
+  headers: headersSchema.default({}),
+  json: jsonSchema.optional().describe('JSON body. Strings in it may contain ${...}.'),
+  text: z.string().optional().describe('Text body, sent as is. May contain ${...}.'),
+  form: formSchema.optional().describe('Body as application/x-www-form-urlencoded.'),
+  multipart: z
+    .record(z.string(), z.union([partSchema, z.array(partSchema).max(100)]))
+    .optional()
+    .describe('Body as multipart/form-data. NAME: text, {file: ./a.pdf}, or a list of these.'),
+  file: fileSchema.optional().describe('File to send as the body.'),
+  auth: authSchema.optional().describe('{basic: {user, password}}, {bearer: TOKEN} or {digest: {user, password}}.'),
+  retries: z
+    .int()
+    .min(0)
+    .max(20)
+    .optional()
+    .describe('Maximum number of retries after 429 or 503. Waits for Retry-After, or else 1 s, 2 s, 4 s and so on.'),
+  timeout: durationSchema.optional(),
+  expect: statusesSchema.optional().describe('Statuses that do not count as failed: 201, 2xx, [200, 404].'),
+  checks: z.array(checkSchema).max(50).optional(),
+  captures: capturesSchema
+    .default({})
+    .describe('Values to capture from the response. NAME: $.path into the JSON body, or {json | header | regex | text}.'),
+  save: capturesSchema.optional().describe('Alias of captures.'),
+};
+
+/** Keys that control a request as a step of an endpoint session. */
+export const stepFields = {
+  think: thinkSchema.optional().describe('Think time after this request.'),
+  repeat: z.int().min(1).max(100_000).optional().describe('Number of times to send this request, with `think` after each.'),
+};
+
+export const BODY_KEYS = ['json', 'text', 'form', 'multipart', 'file'] as const;
+
+type CallBodyFields = { readonly [key in (typeof BODY_KEYS)[number] | 'save']?: unknown } & { readonly captures: object };
+
+/** The `superRefine` callback for every schema that is built from `callFields`. */
+export function validateCall(call: CallBodyFields, context: z.RefinementCtx): void {
+  if (BODY_KEYS.filter((body) => call[body] !== undefined).length > 1)
+    context.addIssue({ code: 'custom', message: `a request can have only one of: ${BODY_KEYS.join(', ')}` });
+  if (call.save !== undefined && Object.keys(call.captures).length > 0) {
+    const params = { hint: 'put all names under captures' };
+    context.addIssue({ code: 'custom', path: ['save'], message: 'is an alias of captures, and both are set', params });
+  }
+}
+
+/** An HTTP call before or after an endpoint's main connection, with default statuses and timeout that suit an API. */
+export const hookCallSchema = z
+  .strictObject({
+    ...callFields,
+    ...stepFields,
+    url: absoluteUrlSchema,
+    method: methodSchema.default('POST'),
+    timeout: durationSchema.default(10_000),
+    expect: statusesSchema.default([[200, 299]]),
+  })
+  .superRefine(validateCall);
+
+export type CheckOptions = z.output<typeof checkSchema>;
+export type CaptureOptions = z.output<typeof captureSchema>;
+
+export type AuthOptions = z.output<typeof authSchema>;
+export type PartOptions = z.output<typeof partSchema>;
+export type FormOptions = z.output<typeof formSchema>;
+
+/** A parsed HTTP call. */
+export type CallOptions = z.output<z.ZodObject<typeof callFields>>;

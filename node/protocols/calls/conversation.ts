@@ -1,0 +1,365 @@
+// Drives one call for a participant: the answer, the PIN, the scenario's steps in order, and the hang-up by either
+// side. It reacts to call events and to timers on the worker's clock, and never polls. A failed call is reported once,
+// with one cause.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
+import { drawThinkMs } from '../../plan/option-schemas.ts';
+import type { Template } from '../../plan/template.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { CallSeries } from './metrics.ts';
+import type { CallBehavior, CallStep } from './options.ts';
+import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
+import type { Call, CallFailure, CallListener } from './types.ts';
+
+/** State shared by the participants of a group. */
+export interface CallGroup<C extends Call> {
+  readonly behavior: CallBehavior<C>;
+  readonly series: CallSeries;
+  readonly clock: Clock;
+}
+
+/** How a call ended. A `failed` outcome has already been reported through the endpoint context. */
+export type CallOutcome =
+  /** Ended as planned, or by the peer when the scenario allows that. */
+  | { readonly kind: 'left' | 'hung-up' }
+  | { readonly kind: 'rejoin'; readonly waitMs: number }
+  | { readonly kind: 'failed'; readonly retryAfterMs: number | null };
+
+/**
+ * A step's request normally ends with a response or a signaling timeout. This limit only covers peers that keep a
+ * request pending forever.
+ */
+const REQUEST_MS_MAX = 40_000;
+/** How long a rejoining participant waits for the peer to confirm the hang-up. Media that is still in flight is accepted meanwhile. */
+const HANG_UP_WAIT_MS = 1_000;
+/** Duration of a DTMF digit sent through signaling, including the pause after it. */
+const DTMF_DIGIT_MS = 250;
+
+export class Conversation<C extends Call> implements CallListener {
+  readonly #group: CallGroup<C>;
+  readonly #context: EndpointContext;
+  readonly #call: C;
+  readonly #onEnd: (end: CallOutcome) => void;
+  /** Fires when the current step ends or its request times out. */
+  #timer: TimerEntry | null = null;
+  #mediaTimer: TimerEntry | null = null;
+  #answerTimer: TimerEntry | null = null;
+  /** Sequence number of step requests, so that a late response to an abandoned request is ignored. */
+  #requests = 0;
+  #step = 0;
+  #answeredMs = Number.NaN;
+  readonly #startedMs: number;
+  #isProceeding = false;
+  #hasRung = false;
+  #isOpened = false;
+  /** State of the PIN during early media. A PIN that could not be sent before the answer is sent after it. */
+  #earlyPin: 'none' | 'due' | 'pressed' = 'none';
+  #received = 0;
+  /** The outcome to report when the call is over. It is set by the code that hangs up. */
+  #outcome: CallOutcome | null = null;
+  #isOver = false;
+
+  /** Takes a call that has just been placed or received. */
+  constructor(group: CallGroup<C>, context: EndpointContext, call: C, onEnd: (end: CallOutcome) => void) {
+    this.#group = group;
+    this.#context = context;
+    this.#call = call;
+    this.#onEnd = onEnd;
+    const { series, clock, behavior } = group;
+    const { answerTimeout } = behavior.options;
+    this.#startedMs = clock.nowMs();
+    call.listen(this);
+    (call.direction === 'out' ? series.callsOut : series.callsIn).add(1);
+    if (call.direction === 'in') return;
+    this.#answerTimer = clock.at(clock.nowMs() + answerTimeout, () => {
+      this.#fail('no-answer', `no final response within ${answerTimeout} ms`);
+      call.hangUp();
+    });
+  }
+
+  /** Hangs up. `onEnd` is called once the peer has responded. */
+  leave(end: CallOutcome = { kind: 'left' }): void {
+    if (this.#isOver) return;
+    this.#outcome ??= end;
+    this.#stopTimers();
+    this.#hangUp();
+    if (end.kind === 'rejoin') this.#after(HANG_UP_WAIT_MS, () => this.#finish());
+  }
+
+  /** Hangs up without waiting for the peer. */
+  abandon(): void {
+    if (this.#isOver) return;
+    this.leave();
+    this.#finish();
+  }
+
+  /** Stops media first, because packets that arrive after the peer has confirmed the hang-up belong to no call. */
+  #hangUp(): void {
+    this.#call.media.leave();
+    this.#call.hangUp();
+  }
+
+  proceeding(): void {
+    this.#isProceeding = true;
+  }
+
+  /** Only the first ringing indication is measured, even if the call forks to several phones. */
+  ringing(responseMs: number): void {
+    this.#isProceeding = true;
+    if (this.#isOver || this.#hasRung) return;
+    this.#hasRung = true;
+    this.#group.series.ringing.record(responseMs);
+  }
+
+  earlyMedia(atMs: number, responseMs: number): void {
+    if (this.#outcome !== null || this.#isOver) return;
+    const dueMs = atMs - responseMs;
+    this.#call.media.start(atMs, (firstMs) => this.#group.series.earlyMedia.record(firstMs - dueMs));
+    const { pin } = this.#group.behavior;
+    if (pin?.isEarly !== true || this.#earlyPin !== 'none') return;
+    this.#earlyPin = 'due';
+    this.#after(pin.afterMs, () => {
+      const digits = renderOrReport(pin.digits, this.#context);
+      if (digits === null || this.#call.media.sendDtmf(digits) !== null || this.#call.trySendEarlyDigits?.(digits))
+        this.#earlyPin = 'pressed';
+    });
+  }
+
+  answered(atMs: number, responseMs: number): void {
+    if (this.#isOver) return;
+    const { series, clock, behavior } = this.#group;
+    if (this.#answerTimer !== null) clock.cancel(this.#answerTimer);
+    if (this.#outcome !== null) return this.#hangUp();
+    this.#answeredMs = atMs;
+    this.#received = this.#call.media.packetsReceived();
+    series.callsActive.add(1);
+    if (this.#call.direction === 'out') series.callSetup.record(responseMs);
+    this.#watchMedia(behavior.options.media.firstPacketWithin, 'media-silent');
+  }
+
+  opened(atMs: number): void {
+    if (this.#outcome !== null || this.#isOver) return;
+    const { media } = this.#call;
+    const { options, pin } = this.#group.behavior;
+    this.#isOpened = true;
+    media.start(atMs, () => {
+      if (options.joinedWhen === 'media') this.#join();
+    });
+    if (options.joinedWhen === 'answered' || !media.expectsPackets()) this.#join();
+    if (pin === null || this.#earlyPin === 'pressed') this.#nextStep();
+    else this.#after(pin.afterMs, () => this.#sendDigits(pin.digits));
+  }
+
+  #join(): void {
+    this.#context.joined();
+    if (this.#outcome === null) this.#context.session?.('up');
+  }
+
+  unusable(cause: string, detail: string): void {
+    if (this.#isOver) return;
+    this.#fail(cause, detail);
+    this.#stopTimers();
+    this.#hangUp();
+  }
+
+  requestRejected(cause: string, detail: string): void {
+    if (!this.#isOver) reportCallError({ cause, detail, side: 'target' }, this.#group.series, this.#context);
+  }
+
+  canceled(): void {
+    if (this.#isOver) return;
+    this.#outcome ??= { kind: 'hung-up' };
+    this.#finish();
+  }
+
+  hangUpUnanswered(detail: string): void {
+    reportCallError({ cause: 'goodbye-lost', detail, side: 'target' }, this.#group.series, this.#context);
+  }
+
+  failed(failure: CallFailure): void {
+    if (this.#isOver) return;
+    this.#fail(failure.cause, failure.detail, failure);
+    this.#finish();
+  }
+
+  ended(by: string, detail: string): void {
+    if (this.#isOver) return;
+    if (this.#outcome === null) {
+      const { peerHangUp = this.#call.direction === 'in' ? 'normal' : 'failure' } = this.#group.behavior.options;
+      if (by === 'remote' && peerHangUp === 'normal') this.#outcome = { kind: 'hung-up' };
+      else this.#fail(by === 'remote' ? 'dropped' : `ended-${by}`, detail);
+    }
+    this.#finish();
+  }
+
+  /**
+   * Fails the call if no media arrives within `withinMs`. Answering and then sending nothing is the most common fault
+   * of conference bridges, and signaling does not reveal it.
+   */
+  #watchMedia(withinMs: number, cause: string): void {
+    const { clock, behavior } = this.#group;
+    const { media } = this.#call;
+    // A hold may end just before the next check.
+    const wasExpecting = media.expectsPackets();
+    this.#mediaTimer = clock.at(clock.nowMs() + withinMs, () => {
+      const received = media.packetsReceived();
+      if (wasExpecting && media.expectsPackets() && received === this.#received) {
+        // The call was alive two checks ago, so any earlier silence was a pause and not part of the outage.
+        media.markLost(2 * withinMs);
+        this.#fail(
+          cause,
+          describeSilence(withinMs, this.#isOpened ? media.silenceHint() : 'the call was answered, but signaling has not opened the media'),
+        );
+        return this.#hangUp();
+      }
+      this.#received = received;
+      this.#watchMedia(behavior.options.media.silenceMax, 'media-lost');
+    });
+  }
+
+  #nextStep(): void {
+    const { steps, options } = this.#group.behavior;
+    if (this.#step >= steps.length) {
+      if (!options.repeat) return;
+      this.#step = 0;
+    }
+    this.#perform(steps[this.#step++] as CallStep<C>);
+  }
+
+  #perform(step: CallStep<C>): void {
+    const call = this.#call;
+    const { float } = this.#context.rng;
+    switch (step.kind) {
+      case 'talk':
+        return this.#after(drawThinkMs(step.think, float), () => this.#nextStep());
+      case 'mute':
+        call.media.setMuted(true);
+        return this.#after(drawThinkMs(step.think, float), () => {
+          call.media.setMuted(false);
+          this.#nextStep();
+        });
+      case 'hold':
+        return this.#toggleFor(drawThinkMs(step.think, float), (isOn, done) => call.hold(isOn, done));
+      case 'dtmf':
+        return this.#sendDigits(step.digits);
+      case 'rejoin':
+        return this.leave({ kind: 'rejoin', waitMs: drawThinkMs(step.think, float) });
+      case 'leave':
+        return this.leave();
+      case 'own': {
+        const { own } = step;
+        if ('toggle' in own) return this.#toggleFor(drawThinkMs(own.think, float), (isOn, done) => own.toggle(call, isOn, done));
+        const { text, perform } = own;
+        const rendered = text === null ? '' : renderOrReport(text, this.#context);
+        if (rendered !== null)
+          perform(
+            call,
+            rendered,
+            this.#awaitRequest(() => this.#nextStep()),
+          );
+      }
+    }
+  }
+
+  /** Enters a state that needs the peer's agreement, stays in it for `ms`, and then asks to leave it. */
+  #toggleFor(ms: number, turn: (isOn: boolean, done: () => void) => void): void {
+    const end = (): void =>
+      turn(
+        false,
+        this.#awaitRequest(() => this.#nextStep()),
+      );
+    turn(
+      true,
+      this.#awaitRequest(() => this.#after(ms, end)),
+    );
+  }
+
+  #sendDigits(template: Template): void {
+    const digits = renderOrReport(template, this.#context);
+    if (digits === null) return;
+    const endMs = this.#call.media.sendDtmf(digits);
+    if (endMs !== null) this.#after(endMs - this.#group.clock.nowMs(), () => this.#nextStep());
+    else this.#sendDigitsBySignaling(digits, 0);
+  }
+
+  /** Sends the digits one at a time, each after the previous one is acknowledged. */
+  #sendDigitsBySignaling(digits: string, index: number): void {
+    const digit = digits[index];
+    // Yields through the clock, so that a repeated step with no digits cannot block the event loop.
+    if (digit === undefined) return this.#after(0, () => this.#nextStep());
+    const { clock } = this.#group;
+    const pressedMs = clock.nowMs();
+    this.#call.sendDigit(
+      digit,
+      this.#awaitRequest(() =>
+        this.#after(pressedMs + DTMF_DIGIT_MS - clock.nowMs(), () => this.#sendDigitsBySignaling(digits, index + 1)),
+      ),
+    );
+  }
+
+  /** Returns the callback that signaling invokes when the current step's request completes. */
+  #awaitRequest(then: () => void): () => void {
+    const request = ++this.#requests;
+    const go = (): void => {
+      if (request !== this.#requests) return;
+      this.#requests++;
+      if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+      then();
+    };
+    this.#after(REQUEST_MS_MAX, go);
+    return go;
+  }
+
+  /** Reports the first failure of this call. Follow-on failures are ignored. */
+  #fail(
+    cause: string,
+    detail: string,
+    { side, fields, retryAfterMs }: Pick<CallFailure, 'side' | 'fields' | 'retryAfterMs'> = TARGET_FAILURE_DEFAULTS,
+  ): void {
+    if (this.#outcome !== null) return;
+    this.#outcome = { kind: 'failed', retryAfterMs };
+    this.#context.session?.(side === 'target' ? 'lost' : 'over');
+    reportCallError({ cause, detail, fields, side }, this.#group.series, this.#context);
+  }
+
+  #finish(): void {
+    // A hang-up may end the call synchronously, in which case this method is entered twice.
+    if (this.#isOver) return;
+    this.#isOver = true;
+    const { series, clock } = this.#group;
+    this.#stopTimers();
+    this.#call.media.close();
+    if (!Number.isNaN(this.#answeredMs)) {
+      series.callsActive.add(-1);
+      series.callDuration.record(clock.nowMs() - this.#answeredMs);
+    }
+    const isUnanswered = Number.isNaN(this.#answeredMs) && this.#outcome?.kind !== 'failed';
+    const waitedMs = clock.nowMs() - this.#startedMs;
+    if (isUnanswered && this.#call.direction === 'out' && !this.#isProceeding && waitedMs > UNANSWERED_MS) {
+      this.#outcome = null;
+      this.#fail(UNANSWERED, `no response of any kind within ${Math.round(waitedMs)} ms`);
+    }
+    const end = this.#outcome ?? { kind: 'left' };
+    // A call that is left while ringing, or before its media opens, counts as neither successful nor failed.
+    const isUndecided = isUnanswered || (this.#call.direction === 'out' && !this.#isOpened);
+    if (end.kind !== 'failed' && isUndecided) series.unanswered.add(1);
+    else series.callFailed[this.#call.direction].add(end.kind === 'failed');
+    // A callee does not redial, so its session ends even after a failure.
+    if (end.kind !== 'failed' || this.#call.direction === 'in') this.#context.session?.('over');
+    this.#onEnd(end);
+  }
+
+  #after(ms: number, then: () => void): void {
+    const { clock } = this.#group;
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    this.#timer = clock.at(clock.nowMs() + ms, then);
+  }
+
+  #stopTimers(): void {
+    for (const entry of [this.#timer, this.#mediaTimer, this.#answerTimer]) if (entry !== null) this.#group.clock.cancel(entry);
+    this.#requests++;
+  }
+}
+
+const TARGET_FAILURE_DEFAULTS = { side: 'target', retryAfterMs: null } as const;

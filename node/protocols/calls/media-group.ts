@@ -1,0 +1,128 @@
+// Media resources shared by the calls of a group: the packet engine, the local address, packet scripts, metric series
+// and local ports (one pair for the group, or one per participant). They are created before the run and closed after
+// it.
+
+import { lookup } from 'node:dns/promises';
+import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { join } from 'node:path';
+import { createRng } from '../../base/rng.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
+import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
+import { localAddressToward } from '../media/udp/local-address.ts';
+import { createMediaSeries } from '../media/metrics.ts';
+import { acquireEngine } from '../media/engine/shared-engine.ts';
+import { codecsOf, createScriptSelector, type ScriptSelector } from '../media/stream-scripts.ts';
+import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from './media-options.ts';
+
+/** A group's codecs, packet scripts and series for one media kind. */
+export interface MediaKindResources {
+  /** In order of preference. */
+  readonly codecs: ReturnType<typeof codecsOf>;
+  readonly scriptFor: ScriptSelector;
+  readonly series: MediaSeries;
+}
+
+export interface MediaPorts {
+  readonly audio: MediaPort | null;
+  readonly video: MediaPort | null;
+  readonly content: MediaPort | null;
+  readonly close: () => void;
+}
+
+export interface MediaGroup {
+  /** Shared by all groups in the worker. */
+  readonly engine: MediaEngine;
+  readonly nowMs: () => number;
+  /** Returns a number in [0, 1), for signaling tags, keys and delays. */
+  readonly random: () => number;
+  /** Local address on the route to the server. Media uses it too. */
+  readonly host: string;
+  readonly audio: MediaKindResources | null;
+  readonly video: MediaKindResources | null;
+  readonly content: MediaKindResources | null;
+  /** Throws if the URL is not an allowed target of the run. */
+  readonly admitTarget: (url: string) => void;
+  /** Opens the ports of one participant. The caller must close them. */
+  readonly openPorts: () => Promise<MediaPorts>;
+  readonly close: () => void;
+}
+
+export interface MediaGroupInit {
+  /** Prefix of the endpoint type's metric names. */
+  readonly prefix: string;
+  readonly server: { readonly host: string; readonly port: number };
+  /** RTCP on the RTP port (RFC 5761). */
+  readonly isMuxed: boolean;
+  readonly media: CallStreamOptions & { readonly ports: 'shared' | 'own' };
+}
+
+/** Resolves a hostname to an IP address. An IP literal is returned unchanged. */
+export const resolveHost = async (host: string): Promise<string> => (isIP(host) === 0 ? (await lookup(host)).address : host);
+
+/** Creates the group's media resources. Rejects with a network error, or with a descriptive error if a media file cannot be played. */
+export async function prepareMedia(context: GroupContext<unknown>, init: MediaGroupInit): Promise<MediaGroup> {
+  const { clock, health, admitTarget } = context;
+  const { server, isMuxed, media } = init;
+  const host = await localAddressToward(await resolveHost(server.host), server.port);
+  // Seeded with the time and the process ID, so that two workers on a node draw different values.
+  const random = createRng(Math.floor(clock.nowMs() * 1000) ^ process.pid).float;
+  const { engine, release } = await acquireEngine({ nowMs: clock.nowMs, random, health }, clock);
+  try {
+    const audio = createKindResources('audio', context, init);
+    const video = createKindResources('video', context, init);
+    const content = createKindResources('content', context, init);
+    const open = (): Promise<MediaPorts> => openPorts(engine, { host, isMuxed }, media);
+    const shared = media.ports === 'shared' ? await open() : null;
+    const borrowed = shared === null ? null : { ...shared, close: () => {} };
+    return {
+      engine,
+      nowMs: clock.nowMs,
+      random,
+      host,
+      audio,
+      video,
+      content,
+      admitTarget,
+      openPorts: borrowed === null ? open : () => Promise.resolve(borrowed),
+      close() {
+        shared?.close();
+        release();
+      },
+    };
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+function createKindResources(
+  kind: MediaKind,
+  { recorder, scenarioFolder }: GroupContext<unknown>,
+  { prefix, media }: MediaGroupInit,
+): MediaKindResources | null {
+  const configured = media[kind] ?? false;
+  if (configured === false) return null;
+  const scriptFor = createScriptSelector(configured, (path) => readFileSync(join(scenarioFolder, path)));
+  const series = createMediaSeries(recorder, prefix, kind);
+  // Gaps and bitrate are not measured for content: a slide can be static for minutes, and the channel may stay open
+  // with no presenter.
+  const pauses = kind === 'content' ? { gapMs: UNMEASURED, bitrateShare: UNMEASURED } : {};
+  return { codecs: codecsOf(configured), scriptFor, series: { ...series, ...pauses } };
+}
+
+const UNMEASURED = { record: (): void => {} };
+
+async function openPorts(engine: MediaEngine, at: MediaPortInit, streams: CallStreamOptions): Promise<MediaPorts> {
+  const ports: Record<MediaKind, MediaPort | null> = { audio: null, video: null, content: null };
+  const close = (): void => {
+    for (const kind of MEDIA_KINDS) ports[kind]?.close();
+  };
+  try {
+    for (const kind of MEDIA_KINDS) if (streams[kind]) ports[kind] = await engine.openPort(at);
+    return { ...ports, close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}

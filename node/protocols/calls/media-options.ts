@@ -1,0 +1,59 @@
+// Schema, validation and resource estimates for the `media:` key of SIP and H.323 endpoints. Each endpoint type adds
+// its protocol-specific keys.
+
+import { z } from 'zod';
+import type { Problem } from '../../base/errors.ts';
+import { audioSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
+import { checkStreamFiles, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
+
+export const callMediaOptions = {
+  audio: audioSchema.default('audio-80k'),
+  video: videoSchema.default(false),
+  ports: z
+    .enum(['shared', 'own'])
+    .default('shared')
+    .describe('Use one local port for all endpoints of a worker (shared), or a port pair per endpoint (own).'),
+  firstPacketWithin: durationSchema
+    .default(5000)
+    .describe('The call fails with media-silent if no packet arrives within this time after the answer.'),
+  silenceMax: durationSchema.default(10_000).describe('The call fails with media-lost if no packet arrives for this long during the call.'),
+};
+
+/** `content` is a presentation stream alongside the camera video. It can start and stop during a call. */
+export const MEDIA_KINDS = ['audio', 'video', 'content'] as const;
+export type MediaKind = (typeof MEDIA_KINDS)[number];
+
+export interface CallStreamOptions {
+  readonly audio: StreamOptions;
+  readonly video: StreamOptions;
+  readonly content?: StreamOptions;
+}
+
+export function checkCallMedia(media: CallStreamOptions, facts: MediaFileAccess, code: Problem['code']): Problem[] {
+  const problems: Problem[] = [];
+  if (media.audio === false && media.video === false) {
+    const hint = 'omit audio to use the default';
+    problems.push({ code, message: 'a call needs audio or video', key: 'media', hint });
+  }
+  for (const kind of MEDIA_KINDS) problems.push(...checkStreamFiles(media[kind] ?? false, `media.${kind}`, facts));
+  return problems;
+}
+
+/**
+ * CPU cost in millicores of one packet per second in each direction, and of an idle call. Measured with `npm run bench
+ * -- media-density`.
+ */
+const MILLICORES_PER_PACKET = 0.009;
+const MILLICORES_IDLE = 0.05;
+/** Estimate for signaling, which sends about a kilobyte occasionally. */
+const SIGNALING_BPS = 1000;
+
+/** Estimates the CPU cost of one participant whose media runs on the packet engine. */
+export function callMillicores({ audio, video, content = false }: CallStreamOptions): number {
+  const packets = streamPacketsPerSecond(audio) + streamPacketsPerSecond(video) + streamPacketsPerSecond(content);
+  return MILLICORES_IDLE + packets * MILLICORES_PER_PACKET;
+}
+
+export const callUplinkBps = ({ audio, video, content = false }: CallStreamOptions): number =>
+  streamBitsPerSecond(audio) + streamBitsPerSecond(video) + streamBitsPerSecond(content) + SIGNALING_BPS;

@@ -1,0 +1,178 @@
+// Call metrics common to the calling endpoint types, each under its own prefix. `callMetrics` declares them, and
+// `createCallSeries` resolves the series once per group. To avoid coordinated omission, latency is measured from the
+// scheduled time: the session start or the end of the preceding wait. Media metrics are declared with the packet
+// engine.
+
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+
+/** Protocol-specific names of call events. `answer` and `ringing` follow the word "until" in help texts. */
+export interface CallEventNames {
+  readonly answer: string;
+  readonly ringing: string;
+  /** Usual name of the request that starts a call. */
+  readonly request: string;
+}
+
+/** Declares the call metrics. `prefix` starts every metric name. */
+export function callMetrics(prefix: string, { answer, ringing, request }: CallEventNames): MetricDeclaration[] {
+  return [
+    { name: `${prefix}_calls`, kind: 'counter', unit: 'count', help: 'calls started, incoming and outgoing', tags: ['direction'] },
+    {
+      name: `${prefix}_call_failed`,
+      kind: 'rate',
+      unit: 'percent',
+      help: 'rate of calls that were not answered or ended abnormally',
+      tags: ['direction'],
+    },
+    {
+      name: `${prefix}_calls_unanswered`,
+      kind: 'counter',
+      unit: 'count',
+      help: 'calls left before they were answered or their media opened; counted as neither failed nor successful',
+    },
+    {
+      name: `${prefix}_ringing`,
+      kind: 'trend',
+      unit: 'ms',
+      help: `post-dial delay: time from the scheduled start of a call until ${ringing}`,
+    },
+    {
+      name: `${prefix}_early_media`,
+      kind: 'trend',
+      unit: 'ms',
+      help: 'time from the scheduled start of a call until the first packet of early media',
+    },
+    {
+      name: `${prefix}_call_setup`,
+      kind: 'trend',
+      unit: 'ms',
+      help: `time from the scheduled start of a call until ${answer}`,
+      requests: { name: request, count: `${prefix}_calls`, failed: `${prefix}_call_failed`, where: { direction: 'out' } },
+    },
+    { name: `${prefix}_call_duration`, kind: 'trend', unit: 'ms', help: 'time from the answer to the end of the call' },
+    { name: `${prefix}_calls_active`, kind: 'gauge', unit: 'count', help: 'established calls, across all nodes' },
+    { name: `${prefix}_failures`, kind: 'counter', unit: 'count', help: 'failed registrations and calls', tags: ['cause'] },
+    {
+      name: `${prefix}_unexpected`,
+      kind: 'counter',
+      unit: 'count',
+      help: 'messages that were malformed, unmatched, forged or out of order',
+      tags: ['kind'],
+    },
+  ];
+}
+
+/** Declares the metrics of an endpoint type that registers. */
+export const registerMetrics = (prefix: string, { answer, request }: Omit<CallEventNames, 'ringing'>): MetricDeclaration[] => [
+  {
+    name: `${prefix}_register_duration`,
+    kind: 'trend',
+    unit: 'ms',
+    help: `time from the scheduled start of a registration until ${answer}`,
+    requests: { name: request, failed: `${prefix}_register_failed` },
+  },
+  { name: `${prefix}_register_failed`, kind: 'rate', unit: 'percent', help: 'rate of registrations that were rejected or got no response' },
+  {
+    name: `${prefix}_register_recovery`,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled start of a failed registration until the endpoint was registered again',
+  },
+];
+
+/** Declares the metrics of requests other than registration and call setup. */
+export const requestMetrics = (prefix: string): MetricDeclaration[] => [
+  {
+    name: `${prefix}_request_duration`,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from request to final response',
+    tags: ['method'],
+    requests: { by: 'method', failed: `${prefix}_request_failed` },
+  },
+  {
+    name: `${prefix}_request_failed`,
+    kind: 'rate',
+    unit: 'percent',
+    help: 'rate of in-call requests that were rejected or got no response',
+    tags: ['method'],
+  },
+  { name: `${prefix}_retransmissions`, kind: 'counter', unit: 'count', help: 'messages retransmitted because no response arrived in time' },
+];
+
+type Rate = ReturnType<Recorder['rate']>;
+type Trend = ReturnType<Recorder['trend']>;
+type Counter = ReturnType<Recorder['counter']>;
+
+export interface CallSeries {
+  readonly callsOut: Counter;
+  readonly callsIn: Counter;
+  readonly callFailed: Readonly<Record<'out' | 'in', Rate>>;
+  readonly unanswered: Counter;
+  readonly ringing: Trend;
+  readonly earlyMedia: Trend;
+  readonly callSetup: Trend;
+  readonly callDuration: Trend;
+  readonly callsActive: ReturnType<Recorder['gauge']>;
+  readonly failure: (cause: string) => void;
+  readonly unexpected: (kind: string, count: number) => void;
+}
+
+/** Creates one series per tag value, on first use. */
+function byTag<T>(make: (value: string) => T): (value: string) => T {
+  const made = new Map<string, T>();
+  return (value) => {
+    let series = made.get(value);
+    if (series === undefined) {
+      series = make(value);
+      made.set(value, series);
+    }
+    return series;
+  };
+}
+
+export function createCallSeries(recorder: Recorder, prefix: string): CallSeries {
+  const failures = byTag((cause) => recorder.counter(`${prefix}_failures`, { cause }));
+  const unexpected = byTag((kind) => recorder.counter(`${prefix}_unexpected`, { kind }));
+  return {
+    callsOut: recorder.counter(`${prefix}_calls`, { direction: 'out' }),
+    callsIn: recorder.counter(`${prefix}_calls`, { direction: 'in' }),
+    callFailed: {
+      out: recorder.rate(`${prefix}_call_failed`, { direction: 'out' }),
+      in: recorder.rate(`${prefix}_call_failed`, { direction: 'in' }),
+    },
+    unanswered: recorder.counter(`${prefix}_calls_unanswered`),
+    ringing: recorder.trend(`${prefix}_ringing`),
+    earlyMedia: recorder.trend(`${prefix}_early_media`),
+    callSetup: recorder.trend(`${prefix}_call_setup`),
+    callDuration: recorder.trend(`${prefix}_call_duration`),
+    callsActive: recorder.gauge(`${prefix}_calls_active`),
+    failure: (cause) => failures(cause).add(1),
+    unexpected: (kind, count) => unexpected(kind).add(count),
+  };
+}
+
+/** Series for `registerMetrics` and `requestMetrics`. */
+export interface RequestSeries {
+  readonly registerDuration: Trend;
+  readonly registerFailed: Rate;
+  readonly registerRecovery: Trend;
+  readonly requestDuration: (method: string) => Trend;
+  readonly requestFailed: (method: string) => Rate;
+  readonly retransmissions: Counter;
+}
+
+export const createRequestSeries = (recorder: Recorder, prefix: string): RequestSeries => ({
+  registerDuration: recorder.trend(`${prefix}_register_duration`),
+  registerFailed: recorder.rate(`${prefix}_register_failed`),
+  registerRecovery: recorder.trend(`${prefix}_register_recovery`),
+  requestDuration: byTag((method) => recorder.trend(`${prefix}_request_duration`, { method })),
+  requestFailed: byTag((method) => recorder.rate(`${prefix}_request_failed`, { method })),
+  retransmissions: recorder.counter(`${prefix}_retransmissions`),
+});
+
+/** Adds a count from a signaling stack to the matching series. */
+export function recordStackCount(series: CallSeries & RequestSeries, kind: string, count: number): void {
+  if (kind === 'retransmission-sent') series.retransmissions.add(count);
+  else series.unexpected(kind, count);
+}

@@ -1,0 +1,50 @@
+// Adapts the options of a SIP or H.323 endpoint for `run --once`.
+
+import type { OncePlan } from '../../api/endpoint.ts';
+import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { fixedWait, shortWait } from '../../plan/short-waits.ts';
+import type { CallOptions } from './options.ts';
+
+interface CallerOptions extends CallOptions {
+  readonly call?: string | undefined;
+  readonly register?: object | undefined;
+  readonly do: readonly object[];
+}
+
+/** A SIP transaction times out after 32 s (RFC 3261, 17.1.2.2); RAS gives up sooner. */
+const REGISTRATION_MS_MAX = 32_000;
+
+const isThink = (value: unknown): value is ThinkTime => typeof value === 'object' && value !== null && 'distribution' in value;
+
+const shortStep = (step: object): object =>
+  Object.fromEntries(Object.entries(step).map(([action, value]) => [action, isThink(value) ? shortWait(value) : value]));
+
+/**
+ * A caller makes one call: it performs its steps up to the first hang-up, talks for `stayMs` and hangs up. A callee keeps
+ * its steps, because shorter ones could end the call before the caller does. `prefix` is that of the type's metrics.
+ */
+export function callOnce<Options extends CallerOptions>(options: Options, stayMs: number, prefix: string): OncePlan<Options> {
+  const { call, register, answer } = options;
+  if (call === undefined) {
+    return {
+      options: { ...options, answer: answer && { ...answer, after: shortWait(answer.after) } },
+      headStartMs: REGISTRATION_MS_MAX,
+      requires: register === undefined ? { metric: `${prefix}_call_duration`, problem: 'it did not answer any call' } : undefined,
+    };
+  }
+  const hangUp = options.do.findIndex((step) => 'leave' in step || 'rejoin' in step);
+  const steps = options.do.slice(0, hangUp < 0 ? undefined : hangUp).map(shortStep);
+  return {
+    // The call can end before `firstPacketWithin` has passed, so a call without media must not count as joined.
+    options: {
+      ...options,
+      do: [...steps, { talk: fixedWait(stayMs) }, { leave: true }],
+      repeat: false,
+      redial: undefined,
+      joinedWhen: 'media',
+    },
+    endsItself: true,
+    retriesJoin: register !== undefined,
+    notJoined: 'no media arrived during the call',
+  };
+}

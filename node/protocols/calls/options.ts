@@ -1,0 +1,123 @@
+// Scenario options common to the calling endpoint types: the steps under `do:`, the PIN, the join condition, answering
+// and redialing. A type spreads `callOptions` into its schema and passes its own steps to `stepsSchema`. `compileCalls`
+// turns both into the behavior that a `Conversation` executes.
+
+import { z } from 'zod';
+import { durationSchema, type ThinkTime, thinkSchema } from '../../plan/option-schemas.ts';
+import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
+import type { Call } from './types.ts';
+
+const digitsSchema = z.string().regex(/^(\$\{[^{}]+\}|[0-9*#A-Da-d])+$/, 'expected digits 0-9 * # A-D, or ${...}');
+
+/** In-call steps. Each is a map with a single key, so that a list reads like a script. */
+const commonSteps = [
+  z.strictObject({ talk: thinkSchema.describe('Send and receive media for this long.') }),
+  z.strictObject({ mute: thinkSchema.describe('Stop sending for this long, but keep receiving.') }),
+  z.strictObject({ hold: thinkSchema.describe('Put the call on hold for this long, then resume.') }),
+  z.strictObject({
+    dtmf: digitsSchema.describe('Send DTMF digits as RFC 4733 events, or through signaling if the peer does not support them.'),
+  }),
+  z.strictObject({ rejoin: thinkSchema.describe('Hang up, wait this long, and call again.') }),
+  z.strictObject({ leave: z.literal(true).describe('Hang up and end the session.') }),
+] as const;
+type CommonStep = z.output<(typeof commonSteps)[number]>;
+
+const STEPS_MAX = 100;
+
+/** Builds the schema of `do:` from the common steps and the type's own. */
+export const stepsSchema = <Own extends readonly z.ZodType[]>(...own: Own) =>
+  z
+    .array(z.union([...commonSteps, ...own]))
+    .min(1)
+    .max(STEPS_MAX);
+
+/** Default for `do:`: stay in the call and talk. */
+export const DEFAULT_CALL_STEPS: [CommonStep] = [{ talk: { distribution: 'fixed', ms: 3_600_000 } }];
+
+export const callOptions = {
+  answer: z
+    .strictObject({ after: thinkSchema.default({ distribution: 'fixed', ms: 0 }), ring: z.boolean().default(true) })
+    .optional()
+    .describe('How the endpoint answers incoming calls.'),
+  pin: z
+    .strictObject({
+      digits: digitsSchema,
+      after: durationSchema.default(500),
+      early: z.boolean().optional().describe('Send the PIN during early media, for a menu that plays before the answer.'),
+    })
+    .optional()
+    .describe('DTMF digits to send after the answer, e.g. ${meeting.passcode}#.'),
+  joinedWhen: z
+    .enum(['answered', 'media'])
+    .default('answered')
+    .describe('When the endpoint counts as joined: at the answer, or at the first media packet.'),
+  repeat: z.boolean().default(false).describe('Repeat the steps after the last one. Otherwise the call stays in its final state.'),
+  redial: z
+    .strictObject({ attempts: z.int().min(0).max(1000).default(3), wait: thinkSchema, factor: z.number().min(1).max(10).default(2) })
+    .optional()
+    .describe('Redial after a failed or dropped call, honoring any delay that the target requests. By default the session ends.'),
+  peerHangUp: z
+    .enum(['failure', 'normal'])
+    .optional()
+    .describe('How a hang-up by the peer counts. Default: failure for a caller, normal for a callee.'),
+  answerTimeout: durationSchema.default(60_000).describe('Cancel a call that is not answered within this time.'),
+};
+
+const callSchema = z.object(callOptions);
+/** The call options, plus the `media:` timeouts that a conversation needs (media-options.ts). */
+export type CallOptions = z.output<typeof callSchema> & {
+  readonly media: { readonly firstPacketWithin: number; readonly silenceMax: number };
+};
+
+/** A protocol-specific step: either a request, whose `text` is rendered on each execution, or a state that is held for some time. */
+export type ProtocolStep<C extends Call> =
+  | { readonly text: Template | null; readonly perform: (call: C, text: string, done: () => void) => void }
+  | { readonly think: ThinkTime; readonly toggle: (call: C, isOn: boolean, done: () => void) => void };
+
+type CommonCallStep =
+  | { readonly kind: 'talk' | 'mute' | 'hold' | 'rejoin'; readonly think: ThinkTime }
+  | { readonly kind: 'dtmf'; readonly digits: Template }
+  | { readonly kind: 'leave' };
+
+export type CallStep<C extends Call> = CommonCallStep | { readonly kind: 'own'; readonly own: ProtocolStep<C> };
+
+/** Compiled call behavior, shared by the participants of a group. */
+export interface CallBehavior<C extends Call> {
+  readonly options: CallOptions;
+  /** False if the participants only wait for incoming calls. */
+  readonly isCalling: boolean;
+  readonly pin: { readonly digits: Template; readonly afterMs: number; readonly isEarly: boolean } | null;
+  readonly steps: readonly CallStep<C>[];
+}
+
+/** Compiles the call options. `compileOwn` compiles the steps passed to `stepsSchema`, and may be omitted if there are none. */
+export function compileCalls<C extends Call, Own extends object>(
+  options: CallOptions & { readonly do: readonly (CommonStep | Own)[] },
+  isCalling: boolean,
+  compileOwn: (step: Own) => ProtocolStep<C> = unknownStep,
+): CallBehavior<C> {
+  const { pin } = options;
+  return {
+    options,
+    isCalling,
+    pin: pin === undefined ? null : { digits: compileDigits(pin.digits), afterMs: pin.after, isEarly: pin.early === true },
+    steps: options.do.map((step) => compileStep(step as CommonStep) ?? { kind: 'own', own: compileOwn(step as Own) }),
+  };
+}
+
+/** Strips separators, because invitations print a PIN as `123 456 789` and spaces are not DTMF digits. */
+const compileDigits = (digits: string): Template =>
+  joinTemplates([compileTemplate(digits)], ([text = '']) => text.replace(/[\s\p{Cf}.-]+/gu, ''));
+
+function unknownStep(step: object): never {
+  throw new Error(`unknown step: ${JSON.stringify(step)}`);
+}
+
+function compileStep(step: CommonStep): CommonCallStep | null {
+  if ('talk' in step) return { kind: 'talk', think: step.talk };
+  if ('mute' in step) return { kind: 'mute', think: step.mute };
+  if ('hold' in step) return { kind: 'hold', think: step.hold };
+  if ('rejoin' in step) return { kind: 'rejoin', think: step.rejoin };
+  if ('dtmf' in step) return { kind: 'dtmf', digits: compileDigits(step.dtmf) };
+  return 'leave' in step ? { kind: 'leave' } : null;
+}

@@ -1,0 +1,154 @@
+// Runs one participant's session, independent of the protocol. The participant opens its signaling, registers if
+// configured, and then places calls (redialing as the scenario specifies) or answers them. On a graceful stop it hangs
+// up and then unregisters. conversation.ts handles each call.
+
+import { networkCause } from '../../base/network-cause.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import { drawThinkMs } from '../../plan/option-schemas.ts';
+import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
+import { reportCallError } from './error-reporting.ts';
+import type { Call, CallSignaling, IncomingCall, IncomingCallHandler } from './types.ts';
+
+/** Fractions of the grace period allowed for hanging up and for unregistering afterwards. */
+const HANG_UP_GRACE_FRACTION = 0.6;
+const UNREGISTER_GRACE_FRACTION = 0.3;
+/** Minimum delay between calls, regardless of the scenario, so that a peer that rejects immediately is not called in a tight loop. */
+const REDIAL_MS_MIN = 10;
+
+export class CallParticipant<C extends Call> implements Endpoint, IncomingCallHandler<C> {
+  readonly #group: CallGroup<C>;
+  readonly #context: EndpointContext;
+  readonly #signaling: CallSignaling<C>;
+  #conversation: Conversation<C> | null = null;
+  /** Notifies `#waitForCalls` that a call has ended. */
+  #onCallEnd: () => void = () => {};
+
+  constructor(group: CallGroup<C>, context: EndpointContext, signaling: CallSignaling<C>) {
+    this.#group = group;
+    this.#context = context;
+    this.#signaling = signaling;
+  }
+
+  async run(): Promise<void> {
+    const { clock, behavior } = this.#group;
+    const { signal, dueMs } = this.#context;
+    const { registration } = this.#signaling;
+    signal.addEventListener('abort', this, { once: true });
+    try {
+      const isReady = (await this.#open()) && (registration === null || (await registration.register()));
+      if (signal.aborted) return;
+      if (!isReady) return this.#context.session?.('lost');
+      if (!behavior.isCalling) await this.#waitForCalls();
+      // The first call is scheduled for the session start, or for the end of registration if there is one.
+      else await this.#makeCalls(registration === null ? dueMs : clock.nowMs());
+    } finally {
+      signal.removeEventListener('abort', this);
+      await this.#unregister();
+      this.#signaling.close();
+    }
+  }
+
+  /** Handles the abort event of the context's signal. */
+  handleEvent(): void {
+    const { signal, graceMs } = this.#context;
+    const { clock } = this.#group;
+    const conversation = this.#conversation;
+    if (conversation === null) return this.#onCallEnd();
+    if (signal.reason === 'now') return conversation.abandon();
+    conversation.leave();
+    clock.at(clock.nowMs() + graceMs * HANG_UP_GRACE_FRACTION, () => conversation.abandon());
+  }
+
+  cut(): void {
+    this.#signaling.cut?.();
+  }
+
+  async #open(): Promise<boolean> {
+    try {
+      return await this.#signaling.open(this.#group.behavior.isCalling ? null : this);
+    } catch (error) {
+      const { side, cause } = networkCause(error as Error & { code?: string });
+      reportCallError({ side, cause, detail: (error as Error).message }, this.#group.series, this.#context);
+      return false;
+    }
+  }
+
+  async #makeCalls(firstDueMs: number): Promise<void> {
+    const { clock } = this.#group;
+    const { signal } = this.#context;
+    let dueMs = firstDueMs;
+    let failures = 0;
+    while (!signal.aborted) {
+      const end = await this.#callOnce(dueMs);
+      if ((end.kind !== 'rejoin' && end.kind !== 'failed') || signal.aborted) return;
+      if (end.kind === 'rejoin') failures = 0;
+      const waitMs = end.kind === 'rejoin' ? end.waitMs : this.#redialMs(end, failures++);
+      if (waitMs === null) return;
+      dueMs = clock.nowMs() + Math.max(REDIAL_MS_MIN, waitMs);
+      if ((await clock.until(dueMs, signal)) === 'aborted') return;
+      const blocked = this.#signaling.blocked?.() ?? null;
+      if (blocked === null) continue;
+      if (!(await blocked)) return;
+      dueMs = clock.nowMs();
+    }
+  }
+
+  /** Returns the delay before the next attempt, or null if there are no more attempts. */
+  #redialMs({ retryAfterMs }: Extract<CallOutcome, { kind: 'failed' }>, failures: number): number | null {
+    const { redial } = this.#group.behavior.options;
+    if (redial === undefined || failures >= redial.attempts) return null;
+    return Math.max(retryAfterMs ?? 0, drawThinkMs(redial.wait, this.#context.rng.float) * redial.factor ** failures);
+  }
+
+  #callOnce(dueMs: number): Promise<CallOutcome> {
+    const call = this.#signaling.dial(dueMs);
+    if (call === null) return Promise.resolve({ kind: 'left' });
+    return new Promise((resolve) => this.#startConversation(call, resolve));
+  }
+
+  #startConversation(call: C, onEnd: (end: CallOutcome) => void): Conversation<C> {
+    const conversation = new Conversation(this.#group, this.#context, call, (end) => {
+      this.#conversation = null;
+      onEnd(end);
+    });
+    this.#conversation = conversation;
+    return conversation;
+  }
+
+  async #waitForCalls(): Promise<void> {
+    const { signal } = this.#context;
+    this.#context.joined();
+    if (signal.aborted) return;
+    await new Promise<void>((resolve) => {
+      this.#onCallEnd = () => {
+        if (signal.aborted) resolve();
+      };
+    });
+  }
+
+  isBusy(): boolean {
+    return this.#conversation !== null || this.#context.signal.aborted;
+  }
+
+  take(call: C & IncomingCall): void {
+    const { behavior, clock } = this.#group;
+    const conversation = this.#startConversation(call, () => this.#onCallEnd());
+    const { ring = true, after } = behavior.options.answer ?? {};
+    if (ring) call.ring();
+    const afterMs = after === undefined ? 0 : drawThinkMs(after, this.#context.rng.float);
+    if (afterMs <= 0) return call.answer();
+    clock.at(clock.nowMs() + afterMs, () => {
+      if (this.#conversation === conversation) call.answer();
+    });
+  }
+
+  async #unregister(): Promise<void> {
+    const { registration } = this.#signaling;
+    const { signal, graceMs } = this.#context;
+    if (registration === null) return;
+    const answered = registration.unregister();
+    if (signal.reason === 'now') return;
+    const { clock } = this.#group;
+    await Promise.race([answered, clock.until(clock.nowMs() + graceMs * UNREGISTER_GRACE_FRACTION)]);
+  }
+}

@@ -1,0 +1,264 @@
+// Maps the negotiated media of one call to streams of the packet engine, one per media kind. Streams open with the
+// call, follow renegotiation, and obey hold and mute. Negotiation itself belongs to the endpoint type's signaling. RTP
+// is sent only to the run's allowed targets, whatever address the peer signals.
+
+import { uriHost } from '../../base/host-port.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
+import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine/engine-types.ts';
+import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
+import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';
+import type { MediaKind } from './media-options.ts';
+import type { CallMedia } from './types.ts';
+
+/** The negotiated parameters for one media kind. */
+export interface NegotiatedStream {
+  readonly kind: MediaKind;
+  /** Directions from the local point of view. */
+  readonly isSending: boolean;
+  readonly isReceiving: boolean;
+  readonly codec: { readonly name: string; readonly clockRateHz: number };
+  /** Set if each direction is negotiated separately (H.323): the incoming codec, and the codec whose parameters are used for its MOS. */
+  readonly incoming?: { readonly codec: NegotiatedStream['codec']; readonly scoredAs: string };
+  readonly sendPayloadType: number;
+  readonly receivePayloadTypes: readonly number[];
+  /** Payload type of telephone-event (RFC 4733), or null if the peer does not accept it. */
+  readonly dtmfPayloadType: number | null;
+  readonly remote: RemoteMedia;
+  /** Packet duration requested by the peer, or null if unspecified. */
+  readonly ptimeMs: number | null;
+  readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
+}
+
+/** The endpoint that owns the call. */
+export type CallOwner = Pick<EndpointContext, 'rng' | 'impairedLink' | 'reportScore'>;
+
+interface OpenStream {
+  readonly stream: MediaStream;
+  negotiated: NegotiatedStream;
+}
+
+export class CallStreams implements CallMedia {
+  /** Stream identifiers that can be signaled to the peer in advance. */
+  readonly cname: string;
+  readonly ssrcs: Readonly<Record<'audio' | 'video', number>>;
+  readonly #group: MediaGroup;
+  readonly #ports: MediaPorts;
+  readonly #owner: CallOwner;
+  readonly #streams = new Map<MediaKind, OpenStream>();
+  /** Null until the first negotiation completes. */
+  #negotiated: readonly NegotiatedStream[] | null = null;
+  /**
+   * Media kinds that have been bidirectional. If the peer later switches one to send-only, it has put the call on hold
+   * and need not send at all.
+   */
+  readonly #wasTwoWay = new Set<MediaKind>();
+  #isMuted = false;
+  #isHeld = false;
+  #isStarted = false;
+  #startMs = 0;
+  #onFirstPacket: (atMs: number) => void = () => {};
+
+  constructor(group: MediaGroup, ports: MediaPorts, caller: CallOwner) {
+    const { rng } = caller;
+    this.#group = group;
+    this.#ports = ports;
+    this.#owner = caller;
+    this.cname = rng.uint32().toString(36);
+    this.ssrcs = { audio: rng.uint32(), video: rng.uint32() };
+  }
+
+  /**
+   * Applies the result of a negotiation, with at most one entry per media kind. Streams added to a running call start
+   * at `atMs`. Returns an error message if a remote address is not an allowed target, and null otherwise.
+   */
+  applyNegotiated(negotiated: readonly NegotiatedStream[], atMs = this.#group.nowMs()): string | null {
+    for (const { isSending, remote } of negotiated) {
+      if (!isSending) continue;
+      try {
+        this.#group.admitTarget(`${uriHost(remote.host)}:${remote.port}`);
+      } catch (error) {
+        return (error as Error).message;
+      }
+    }
+    this.#negotiated = negotiated;
+    this.#startMs = atMs;
+    for (const { kind, isSending, isReceiving } of negotiated) if (isSending && isReceiving) this.#wasTwoWay.add(kind);
+    if (this.#isStarted) this.#openStreams();
+    return null;
+  }
+
+  start(atMs: number, onFirstPacket: (atMs: number) => void): void {
+    this.#onFirstPacket = onFirstPacket;
+    if (this.#isStarted) {
+      if (this.#packetsReceivedOf('audio') + this.#packetsReceivedOf('video') > 0) this.#notifyFirstPacket(atMs);
+      return;
+    }
+    this.#isStarted = true;
+    this.#startMs = atMs;
+    this.#openStreams();
+  }
+
+  /** Reports the first packet of any stream, once. */
+  #notifyFirstPacket(atMs: number): void {
+    const notify = this.#onFirstPacket;
+    this.#onFirstPacket = () => {};
+    notify(atMs);
+  }
+
+  setMuted(isMuted: boolean): void {
+    this.#isMuted = isMuted;
+    this.#applyDirections();
+  }
+
+  get isHeld(): boolean {
+    return this.#isHeld;
+  }
+
+  /** Sets local hold: nothing is sent, and incoming media is neither measured nor expected. */
+  setHeld(isHeld: boolean): void {
+    this.#isHeld = isHeld;
+    this.#applyDirections();
+  }
+
+  sendDtmf(digits: string): number | null {
+    const audio = this.#streams.get('audio');
+    return audio === undefined || audio.negotiated.dtmfPayloadType === null ? null : audio.stream.sendDtmf(digits);
+  }
+
+  sendKeyframe(kind: MediaKind): void {
+    this.#streams.get(kind)?.stream.sendKeyframe();
+  }
+
+  /** Content streams are never required to deliver packets. */
+  expectsPackets(): boolean {
+    return !this.#isHeld && (this.#negotiated === null || this.#expects('audio') || this.#expects('video'));
+  }
+
+  #expects(kind: MediaKind): boolean {
+    return this.#negotiated?.some((each) => each.kind === kind && each.isReceiving && !this.#isHeldByPeer(each)) === true;
+  }
+
+  /** If each direction is negotiated separately, closing the outgoing one does not imply a hold. */
+  #isHeldByPeer({ kind, isSending, incoming }: NegotiatedStream): boolean {
+    return !isSending && incoming === undefined && this.#wasTwoWay.has(kind);
+  }
+
+  /** Video does not substitute for audio, because an overloaded bridge may forward video while its audio mixer is dead. */
+  packetsReceived(): number {
+    return this.#packetsReceivedOf(this.#expects('audio') ? 'audio' : 'video');
+  }
+
+  #packetsReceivedOf(kind: MediaKind): number {
+    return this.#streams.get(kind)?.stream.totals().packetsReceived ?? 0;
+  }
+
+  markLost(forMsMax: number): void {
+    for (const { stream } of this.#streams.values()) stream.markLost(forMsMax);
+  }
+
+  silenceHint(): string | null {
+    const stranger = this.#ports.audio?.describeUnknownSender() ?? this.#ports.video?.describeUnknownSender() ?? null;
+    return stranger ?? (this.#expects('audio') && this.#packetsReceivedOf('video') > 0 ? 'video is arriving, but audio is not' : null);
+  }
+
+  leave(): void {
+    this.#end((stream) => stream.sendBye());
+  }
+
+  close(): void {
+    this.#end((stream) => void stream.close());
+    this.#streams.clear();
+  }
+
+  #end(end: (stream: MediaStream) => void): void {
+    for (const { stream, negotiated } of this.#streams.values()) {
+      // Silence from a peer that keeps the call on hold until the end is not an outage.
+      if (this.#isHeldByPeer(negotiated)) stream.setReceiving(false);
+      end(stream);
+    }
+  }
+
+  /** Opens streams that are new or have a different encoding, retargets those whose address changed, and closes those that were removed. */
+  #openStreams(): void {
+    const negotiated = this.#negotiated ?? [];
+    for (const [kind, { stream, negotiated: before }] of this.#streams) {
+      if (negotiated.some((each) => each.kind === kind && hasSameEncoding(each, before))) continue;
+      stream.close();
+      this.#streams.delete(kind);
+    }
+    for (const each of negotiated) {
+      const open = this.#streams.get(each.kind);
+      if (open === undefined) this.#streams.set(each.kind, { stream: this.#openStream(each), negotiated: each });
+      else {
+        // An SDP hold may carry no address. A separately negotiated direction always has one.
+        if (each.isSending || each.incoming !== undefined) open.stream.retarget(each.remote);
+        if (!hasSameReceiveFormat(each, open.negotiated)) open.stream.setReceiveFormat(this.#receiveConfig(each), each.dtmfPayloadType);
+        // Silence during the peer's hold does not count as a gap.
+        if (this.#isHeldByPeer(open.negotiated) && !this.#isHeldByPeer(each)) open.stream.setReceiving(false);
+        open.negotiated = each;
+      }
+    }
+    this.#applyDirections();
+  }
+
+  #receiveConfig({ kind, codec, incoming, ptimeMs, receivePayloadTypes }: NegotiatedStream): NonNullable<MediaStreamInit['receive']> {
+    const { name, clockRateHz } = incoming?.codec ?? codec;
+    const script = (this.#group[kind] as MediaKindResources).scriptFor(name, ptimeMs);
+    return {
+      payloadTypes: receivePayloadTypes,
+      clockRateHz,
+      codec: kind === 'audio' ? (incoming?.scoredAs ?? name) : null,
+      // An Opus sender chooses its own bitrate.
+      expectedBitsPerSecond: script === null || script.codec === 'opus' ? null : scriptBitsPerSecond(script),
+      expectedPacketsPerSecond: script !== null && kind === 'audio' ? scriptPacketsPerSecond(script) : undefined,
+    };
+  }
+
+  #openStream(negotiated: NegotiatedStream): MediaStream {
+    const { kind, codec, ptimeMs, remote, sendPayloadType, dtmfPayloadType, srtp } = negotiated;
+    const { scriptFor, series } = this.#group[kind] as MediaKindResources;
+    const { rng, impairedLink } = this.#owner;
+    const script = scriptFor(codec.name, ptimeMs);
+    const spacingMs = script === null ? 0 : script.cycleMs / script.packets.length;
+    return this.#group.engine.openStream({
+      port: this.#ports[kind] as MediaPort,
+      remote,
+      // Each presentation needs a new SSRC, because the previous one has sent an RTCP BYE.
+      ssrc: kind === 'content' ? rng.uint32() : this.ssrcs[kind],
+      firstSequence: rng.below(0x10000),
+      firstTimestamp: rng.uint32(),
+      cname: this.cname,
+      script,
+      sendPayloadType,
+      // A random phase keeps calls that were answered in the same millisecond from sending in lockstep.
+      startAtMs: this.#startMs + rng.float() * spacingMs,
+      receive: this.#receiveConfig(negotiated),
+      dtmfPayloadType,
+      srtp,
+      series,
+      impairedLink,
+      onMos: (mos) => this.#owner.reportScore?.('audio', mos),
+      onFirstPacket: (atMs) => this.#notifyFirstPacket(atMs),
+    });
+  }
+
+  /** Applies the negotiated direction, mute and hold to every stream. */
+  #applyDirections(): void {
+    for (const { stream, negotiated } of this.#streams.values()) {
+      stream.setSending(negotiated.isSending && !this.#isMuted && !this.#isHeld);
+      stream.setReceiving(negotiated.isReceiving && !this.#isHeld);
+    }
+  }
+}
+
+/** A change of codec, payload type or SRTP key requires a new stream. */
+const hasSameEncoding = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
+  one.codec.name === other.codec.name && one.sendPayloadType === other.sendPayloadType && keysOf(one) === keysOf(other);
+
+const hasSameReceiveFormat = (one: NegotiatedStream, other: NegotiatedStream): boolean =>
+  one.incoming?.codec.name === other.incoming?.codec.name &&
+  one.receivePayloadTypes[0] === other.receivePayloadTypes[0] &&
+  one.dtmfPayloadType === other.dtmfPayloadType;
+
+const keysOf = ({ srtp }: NegotiatedStream): string =>
+  srtp === null ? '' : [srtp.send, srtp.receive].map(({ keyAndSalt }) => Buffer.from(keyAndSalt).toString('base64')).join(' ');

@@ -1,0 +1,142 @@
+// Encodes and decodes the types of schema.ts with the aligned Packed Encoding Rules (ITU-T X.691). A type is compiled
+// to a tree of coders on first use. Invalid input yields a failure value. Encoding an invalid value fails an assertion,
+// so user input must be validated beforehand.
+
+import { AssertionFailure, unreachable } from '../../../../base/assert.ts';
+import { PerError, type PerFailureKind, PerReader } from './reader.ts';
+import type { AsnDescriptor, AsnFields, AsnType, BitString } from './schema.ts';
+import { booleanCoder, IntegerCoder, nullCoder, oidCoder, type PerCoder, unsupportedCoder } from './simple.ts';
+import { BitsCoder, ListCoder, OctetsCoder, TextCoder } from './sized.ts';
+import { ChoiceCoder, OpenCoder, opaqueCoder, type PerMember, SequenceCoder } from './structured.ts';
+import { PerWriter } from './writer.ts';
+
+export { choiceName } from './structured.ts';
+
+export interface PerFailure {
+  readonly kind: PerFailureKind;
+  /** For example `setup.conferenceID: truncated`. Never contains text from the peer. */
+  readonly detail: string;
+}
+
+export type PerResult<Value> =
+  | { readonly ok: true; readonly value: Value; readonly byteLength: number }
+  | { readonly ok: false; readonly failure: PerFailure };
+
+/** Four times the maximum of TPKT or UDP. Joining the fragments of a long value takes quadratic time. */
+const MESSAGE_BYTES_MAX = 256 * 1024;
+const PATH_NAMES_MAX = 6;
+
+const coders = new WeakMap<AsnDescriptor, PerCoder>();
+/** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
+const constants = new WeakMap<object, { readonly shape: AsnDescriptor; readonly encodings: BitString[] }>();
+const sharedWriter = new PerWriter();
+
+/** Encodes a value into a new buffer. */
+export function encodePer<Value>(type: AsnType<Value>, value: NoInfer<Value>): Uint8Array {
+  sharedWriter.atBit = 0;
+  try {
+    coderOf(type).write(sharedWriter, value);
+  } catch (thrown) {
+    throw thrown instanceof PerError ? new AssertionFailure(`cannot encode ${detailOf(thrown)}`) : thrown;
+  }
+  sharedWriter.complete(0);
+  return sharedWriter.copy(0);
+}
+
+/** Decodes one value from the start of `bytes`. Another may follow at `byteLength`. The value does not reference `bytes`. */
+export function decodePer<Value>(type: AsnType<Value>, bytes: Uint8Array): PerResult<Value> {
+  if (bytes.length > MESSAGE_BYTES_MAX)
+    return { ok: false, failure: { kind: 'too-large', detail: `more than ${MESSAGE_BYTES_MAX} bytes` } };
+  const reader = new PerReader(bytes);
+  try {
+    reader.need(8);
+    const value = coderOf(type).read(reader) as Value;
+    return { ok: true, value, byteLength: Math.max((reader.atBit + 7) >> 3, 1) };
+  } catch (thrown) {
+    if (!(thrown instanceof PerError)) throw thrown;
+    return { ok: false, failure: { kind: thrown.kind, detail: detailOf(thrown) } };
+  }
+}
+
+/** Marks a SEQUENCE value as immutable. It is encoded once, and its bits are copied into every message that contains it. */
+export function constantPer<Value extends object>(type: AsnType<Value>, value: NoInfer<Value>): Value {
+  constants.set(value, { shape: type.shape, encodings: [] });
+  return value;
+}
+
+function detailOf({ path, reason }: PerError): string {
+  return path.length === 0 ? reason : `${path.slice(0, PATH_NAMES_MAX).reverse().join('.')}: ${reason}`;
+}
+
+class SplicingCoder extends SequenceCoder {
+  readonly #shape: AsnDescriptor;
+
+  constructor(shape: AsnDescriptor & { kind: 'sequence' }) {
+    super(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
+    this.#shape = shape;
+  }
+
+  override write(writer: PerWriter, value: Record<string, unknown>): void {
+    const constant = constants.get(value);
+    const encodings = constant?.shape === this.#shape ? constant.encodings : undefined;
+    const fromBit = writer.atBit;
+    const known = encodings?.[fromBit & 7];
+    if (known) writer.repeat(known);
+    else {
+      super.write(writer, value);
+      if (encodings) encodings[fromBit & 7] = writer.since(fromBit);
+    }
+  }
+}
+
+function coderOf({ shape }: AsnType): PerCoder {
+  let coder = coders.get(shape);
+  if (coder === undefined) {
+    coder = createCoder(shape);
+    coders.set(shape, coder);
+  }
+  return coder;
+}
+
+const openCoderOf = (inner: AsnType): PerCoder => (inner.shape.kind === 'opaque' ? opaqueCoder : new OpenCoder(coderOf(inner)));
+
+function membersOf(fields: AsnFields, toCoder: (type: AsnType) => PerCoder): PerMember[] {
+  return Object.entries(fields).map(([name, type]) => ({ name, coder: toCoder(type), isOptional: 'isOptional' in type }));
+}
+
+function createCoder(shape: AsnDescriptor): PerCoder {
+  switch (shape.kind) {
+    case 'null':
+      return nullCoder;
+    case 'boolean':
+      return booleanCoder;
+    case 'oid':
+      return oidCoder;
+    case 'unsupported':
+      return unsupportedCoder;
+    case 'integer':
+      return new IntegerCoder(shape.range);
+    case 'octets':
+      return new OctetsCoder(shape.range);
+    case 'bits':
+      return new BitsCoder(shape.range);
+    case 'text':
+      return new TextCoder(shape.range, shape.codeMax, shape.alphabet);
+    case 'list':
+      return new ListCoder(shape.range, coderOf(shape.item));
+    case 'sequence':
+      return new SplicingCoder(shape);
+    case 'choice':
+      return new ChoiceCoder(membersOf(shape.root, coderOf), shape.additions && membersOf(shape.additions, openCoderOf));
+    case 'open':
+      return openCoderOf(shape.inner);
+    case 'recursive': {
+      const type = shape.resolve();
+      return { read: (reader) => coderOf(type).read(reader), write: (writer, value) => coderOf(type).write(writer, value) };
+    }
+    case 'opaque':
+      throw new AssertionFailure('only extension additions and open types have a length, so only they can be opaque');
+    default:
+      return unreachable(shape);
+  }
+}

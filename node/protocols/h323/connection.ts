@@ -1,0 +1,177 @@
+// One TCP connection that carries TPKT packets, for call signaling or H.245. It limits the time to connect and to
+// complete a packet, the packet rate, and the queued bytes. It ends once, and reports the reason unless it was closed
+// locally.
+
+import type { TraceDirection } from '../../base/trace.ts';
+import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
+import { addressText } from './addresses.ts';
+import type { H323Core, TimerTarget } from './core.ts';
+import { socketFailure, targetFailure } from './failure.ts';
+import { traceH245, traceQ931 } from './trace.ts';
+import type { H323Address, H323Failure, TcpStream, TcpStreamReader } from './types.ts';
+
+export interface TpktConnectionOwner {
+  /** The connection carries H.245 instead of Q.931. */
+  readonly carriesH245?: true;
+  onOpen?(): void;
+  /** `payload` is valid only during the callback. */
+  onPacket(payload: Uint8Array, connection: TpktConnection): void;
+  onLost(failure: H323Failure, connection: TpktConnection): void;
+}
+
+/** A complete call takes about twenty packets. */
+const PACKETS_PER_SECOND_MAX = 500;
+/**
+ * Gives the peer time to read the last messages, which a reset could discard. The side that closes first also keeps the
+ * TIME_WAIT state.
+ */
+const LINGER_MS = 1000;
+
+export class TpktConnection implements TcpStreamReader, TimerTarget {
+  dueMs = Infinity;
+  tick = 0;
+  readonly #core: H323Core;
+  readonly #framer = new TpktFramer(this);
+  /** Remote address, or null for an accepted connection. */
+  readonly #to: H323Address | null;
+  #pipe: TcpStream | null = null;
+  #owner: TpktConnectionOwner | null;
+  /** 'stranger' is an accepted connection that has not identified its call yet. */
+  #state: 'connecting' | 'stranger' | 'open' | 'lingering' | 'closed';
+  #secondEndMs = 0;
+  #packetCount = 0;
+
+  /** Every outgoing TCP connection of the stack is made here, so none bypasses `admit`. */
+  static dial(core: H323Core, to: H323Address, owner: TpktConnectionOwner): TpktConnection | H323Failure {
+    try {
+      core.init.admit?.(to.host, to.port);
+    } catch (error) {
+      return targetFailure('redirect-refused', (error as Error).message);
+    }
+    const connection = new TpktConnection(core, to, owner);
+    connection.#pipe = core.tcp.connect(to, connection);
+    return connection;
+  }
+
+  /** Wraps an accepted connection. It is dropped unless it is adopted in time. */
+  static accept(core: H323Core, pipe: TcpStream, owner: TpktConnectionOwner): TpktConnection {
+    const connection = new TpktConnection(core, null, owner);
+    connection.#pipe = pipe;
+    return connection;
+  }
+
+  private constructor(core: H323Core, to: H323Address | null, owner: TpktConnectionOwner) {
+    this.#core = core;
+    this.#to = to;
+    this.#owner = owner;
+    this.#state = to === null ? 'stranger' : 'connecting';
+    core.connections.add(this);
+    this.#waitFor(core.timers.connectMs);
+  }
+
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
+  localHost(): string {
+    return this.#core.init.advertisedHost ?? this.#pipe?.localHost() ?? this.#core.init.host;
+  }
+
+  adopt(owner: TpktConnectionOwner): void {
+    this.#owner = owner;
+    this.#state = 'open';
+    this.dueMs = Infinity;
+  }
+
+  /** Sends the payloads in one write. */
+  send(payloads: readonly Uint8Array[]): void {
+    if (this.#pipe === null || !this.isOpen || payloads.length === 0) return;
+    for (const payload of payloads) this.#trace('sent', payload);
+    const bytes = encodeTpkt(payloads);
+    if (this.#pipe.queuedBytes() + bytes.length <= this.#core.limits.connectionQueueBytes) this.#pipe.write(bytes);
+    else this.#abort('connection-stuck', 'stuck', 'the send queue is full because the peer is not reading');
+  }
+
+  /** Closes once the peer closes or sends anything, or after the linger time. */
+  close(): void {
+    if (!this.isOpen) return this.destroy();
+    this.#owner = null;
+    this.#state = 'lingering';
+    this.#waitFor(LINGER_MS);
+  }
+
+  destroy(): void {
+    this.#state = 'closed';
+    this.#pipe?.destroy();
+    // The timer wheel may retain this object for seconds, so references are released here.
+    this.#pipe = null;
+    this.#owner = null;
+    this.dueMs = Infinity;
+    this.#core.connections.delete(this);
+  }
+
+  onOpen(): void {
+    this.#state = 'open';
+    this.dueMs = Infinity;
+    this.#owner?.onOpen?.();
+  }
+
+  onBytes(bytes: Uint8Array): void {
+    if (this.#owner === null) return this.destroy();
+    const fault = this.#framer.push(bytes);
+    if (fault !== null) return this.#abort('malformed', 'garbage', fault.detail);
+    if (!this.isOpen) return;
+    if (this.#framer.pendingBytes === 0) this.dueMs = Infinity;
+    else if (this.dueMs === Infinity) this.#waitFor(this.#core.timers.connectMs);
+  }
+
+  onPacket(payload: Uint8Array): void {
+    if (this.#owner === null) return;
+    this.#trace('received', payload);
+    // Restarts the timeout for completing a packet.
+    if (this.isOpen) this.dueMs = Infinity;
+    const nowMs = this.#core.nowMs();
+    if (nowMs >= this.#secondEndMs) {
+      this.#secondEndMs = nowMs + 1000;
+      this.#packetCount = 0;
+    }
+    if (++this.#packetCount > PACKETS_PER_SECOND_MAX)
+      this.#abort('flood', 'flood', `more than ${PACKETS_PER_SECOND_MAX} packets per second`);
+    else this.#owner.onPacket(payload, this);
+  }
+
+  onEnd(code: string | null): void {
+    if (this.#owner === null) return this.destroy();
+    const address = this.#to === null ? null : addressText(this.#to);
+    this.#fail(
+      code === null ? targetFailure('reset', `${address ?? 'the peer'} closed the connection`) : socketFailure(code, address, 'the peer'),
+    );
+  }
+
+  onWake(): void {
+    if (this.isOpen) this.#abort('malformed', 'timeout', 'timed out waiting for the rest of a packet');
+    else this.onEnd('ETIMEDOUT');
+  }
+
+  #trace(direction: TraceDirection, payload: Uint8Array): void {
+    const { trace } = this.#core.init;
+    if (trace === undefined) return;
+    const peer = this.#to === null ? undefined : addressText(this.#to);
+    (this.#owner?.carriesH245 ? traceH245 : traceQ931)(trace, direction, payload, peer);
+  }
+
+  #waitFor(waitMs: number): void {
+    this.#core.wheel.schedule(this, this.#core.nowMs() + waitMs);
+  }
+
+  #abort(countKind: string, cause: string, detail: string): void {
+    this.#core.count(countKind);
+    this.#fail(targetFailure(cause, detail));
+  }
+
+  #fail(failure: H323Failure): void {
+    const owner = this.#owner;
+    this.destroy();
+    owner?.onLost(failure, this);
+  }
+}

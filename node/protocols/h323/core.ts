@@ -1,0 +1,58 @@
+// Interfaces shared by the parts of the H.323 stack, so that no part imports the one that created it.
+
+import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
+import type { EndpointType } from './codec/h225-common.ts';
+import type { Ras } from './ras/types.ts';
+import type { H323Address, H323Alias, H323Limits, H323StackInit, H323TerminalInit, H323Timers, Tcp } from './types.ts';
+
+export interface TimerTarget extends TimerWheelItem {
+  onWake(nowMs: number): void;
+}
+
+export interface StackCall {
+  /** Emits the queued events and sends the queued messages. */
+  settle(): void;
+  cut(): void;
+  /** Ends the call without notifying the peer or the listener. */
+  abandon(): void;
+}
+
+export interface H323Core {
+  readonly init: H323StackInit;
+  readonly timers: H323Timers;
+  readonly limits: H323Limits;
+  readonly tcp: Tcp;
+  readonly wheel: TimerWheel<TimerTarget>;
+  readonly terminals: Set<{ close(): void }>;
+  readonly connections: Set<{ destroy(): void }>;
+  callCount: number;
+  nowMs(): number;
+  count(kind: string): void;
+  /** Schedules `settle` for the end of the current processing. */
+  settleSoon(call: StackCall): void;
+}
+
+/** The view of a terminal that its calls get. */
+export interface TerminalContext {
+  readonly core: H323Core;
+  readonly init: H323TerminalInit;
+  readonly endpointType: EndpointType;
+  readonly address: H323Address | null;
+  readonly ras: Ras | null;
+  readonly calls: Set<StackCall>;
+}
+
+export interface CallIdentity {
+  readonly direction: 'out' | 'in';
+  readonly callReference: number;
+  /** Regenerated when the call is forwarded. */
+  callId: Uint8Array;
+  /** An MC may assign a different one. */
+  conferenceId: Uint8Array;
+}
+
+/** The destination of a call. */
+export interface H323Destination {
+  readonly aliases: readonly H323Alias[];
+  readonly address: H323Address | null;
+}

@@ -1,0 +1,73 @@
+// Interfaces of the RAS client (H.225.0, section 7), which `RasClient` in client.ts implements for one terminal. Events
+// are never emitted synchronously from a method call. Rates are per direction, whereas the wire format has the sum of
+// both.
+
+import type { H235Signer } from '../codec/h235-auth.ts';
+import type { H323Address, H323Alias, H323Failure, H323Registration, H323StackInit, H323TerminalInit } from '../types.ts';
+
+/** Shared by all terminals of a stack. */
+export interface RasComponents
+  extends Pick<H323StackInit, 'clock' | 'wallMs' | 'random' | 'network' | 'host' | 'product' | 'admit' | 'onCount' | 'trace'> {
+  readonly rasMs: number;
+}
+
+export interface RasTerminal extends Pick<H323TerminalInit, 'role' | 'aliases'> {
+  /** The call signaling address advertised to peers. It must be unique, because gatekeepers identify terminals by it. */
+  readonly address: H323Address;
+}
+
+export interface Ras extends H323Registration {
+  /** Requests admission. It waits for a pending registration, and is refused if there is no registration. */
+  admit(init: AdmissionInit, listener: AdmissionListener): Admission;
+  /**
+   * Signs Q.931 messages: `tokens()` go into cryptoTokens, and `seal` then signs the message without its TPKT header.
+   * Null without a password.
+   */
+  readonly signer: H235Signer | null;
+  /** Silently discards all admissions and registers again. */
+  cut(): void;
+  /** Reports overdue teardown requests. After that, nothing is sent or emitted. */
+  close(): void;
+}
+
+export interface AdmissionInit {
+  readonly direction: 'out' | 'in';
+  /** Without the Q.931 call reference flag. */
+  readonly callReference: number;
+  readonly callId: Uint8Array;
+  readonly conferenceId: Uint8Array;
+  /** The callee of an outgoing call, or the caller of an incoming one. */
+  readonly peerAliases: readonly H323Alias[];
+  readonly peerAddress: H323Address | null;
+  readonly bitsPerSecond: number;
+}
+
+export interface Grant {
+  /** Destination of the Setup, already checked by `admit`. For an incoming call, the local address. */
+  readonly address: H323Address;
+  /** Destination aliases for the Setup, which the gatekeeper may have rewritten. */
+  readonly peerAliases: readonly H323Alias[];
+  /** May be less than requested. */
+  readonly bitsPerSecond: number;
+  /** For the Setup's endpointIdentifier. Null unless the gatekeeper routes the call. */
+  readonly endpointId: string | null;
+  /** The ACF's tokens, unchanged. They prove the admission in the Setup. */
+  readonly tokens?: Uint8Array;
+}
+
+/** The first event is `onAdmitted` or `onRefused`. No event follows `onRefused`, `onDropped` or `disengage`. */
+export interface AdmissionListener {
+  onAdmitted(grant: Grant): void;
+  onRefused(failure: H323Failure): void;
+  /** Reports the permitted rate, after `requestBandwidth` (the previous rate if rejected) or a BRQ from the gatekeeper. */
+  onBandwidth(bitsPerSecond: number): void;
+  /** The gatekeeper has ended the call. */
+  onDropped(detail: string): void;
+}
+
+export interface Admission {
+  /** Sends a BRQ for an admitted call. One `onBandwidth` follows. A later request replaces a pending one. */
+  requestBandwidth(bitsPerSecond: number): void;
+  /** Sends a DRQ. Safe at any time, including twice or before the gatekeeper has responded. */
+  disengage(): void;
+}

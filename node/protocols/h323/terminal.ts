@@ -1,0 +1,112 @@
+// An H.323 terminal: one participant's calls, its registration, and a dedicated listening port by which gatekeepers
+// identify it. An incoming connection is unidentified until its Setup arrives, and is closed if it starts with anything
+// else.
+
+import { assert } from '../../base/assert.ts';
+import type { EndpointType } from './codec/h225-common.ts';
+import { isWildcard } from './addresses.ts';
+import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
+import type { H323Core, StackCall, TerminalContext } from './core.ts';
+import { AnsweringCall } from './incoming-call.ts';
+import { OutgoingCall } from './outgoing-call.ts';
+import { RasClient } from './ras/client.ts';
+import type { Ras, RasComponents } from './ras/types.ts';
+import { readSignal } from './signal.ts';
+import type {
+  H323Address,
+  H323Call,
+  H323CallInit,
+  H323RegisterInit,
+  H323Registration,
+  H323Terminal,
+  H323TerminalInit,
+  TcpListener,
+  TcpStream,
+} from './types.ts';
+
+/** Call references have 15 bits, and 0 means all calls. */
+const CALL_REFERENCE_MAX = 0x7fff;
+
+export class StackTerminal implements H323Terminal, TerminalContext, TpktConnectionOwner {
+  readonly core: H323Core;
+  readonly init: H323TerminalInit;
+  readonly endpointType: EndpointType;
+  readonly calls = new Set<StackCall>();
+  address: H323Address | null = null;
+  ras: Ras | null = null;
+  readonly #rasComponents: RasComponents;
+  readonly #unidentified = new Set<TpktConnection>();
+  #listener: TcpListener | null = null;
+  #callReference: number;
+
+  constructor(core: H323Core, rasComponents: RasComponents, endpointType: EndpointType, init: H323TerminalInit) {
+    this.core = core;
+    this.init = init;
+    this.endpointType = endpointType;
+    this.#rasComponents = rasComponents;
+    this.#callReference = Math.floor(core.init.random() * CALL_REFERENCE_MAX);
+  }
+
+  async listen(port: number): Promise<void> {
+    const { host, advertisedHost = host } = this.core.init;
+    this.#listener = await this.core.tcp.listen(port, (pipe) => this.#accept(pipe));
+    this.address = { host: advertisedHost, port: this.#listener.port };
+  }
+
+  register(init: H323RegisterInit): H323Registration {
+    const { address } = this;
+    assert(address !== null && !isWildcard(address.host), 'a terminal that registers must listen on a specific address');
+    this.ras?.close();
+    this.ras = new RasClient(this.#rasComponents, { role: this.init.role, aliases: this.init.aliases, address }, init);
+    return this.ras;
+  }
+
+  call(init: H323CallInit): H323Call {
+    this.#callReference = (this.#callReference % CALL_REFERENCE_MAX) + 1;
+    const call = new OutgoingCall(this, this.#callReference, init);
+    if (!this.core.terminals.has(this)) call.abandon();
+    return call;
+  }
+
+  cut(): void {
+    for (const call of this.calls) call.cut();
+    this.#dropUnidentified();
+    this.ras?.cut();
+  }
+
+  close(): void {
+    for (const call of this.calls) call.abandon();
+    this.#dropUnidentified();
+    this.ras?.close();
+    this.#listener?.close();
+    this.#listener = null;
+    this.core.terminals.delete(this);
+  }
+
+  onPacket(payload: Uint8Array, connection: TpktConnection): void {
+    this.#unidentified.delete(connection);
+    const signal = readSignal(payload);
+    if (typeof signal !== 'string' && signal.arrival !== undefined) return AnsweringCall.take(this, connection, signal, signal.arrival);
+    this.core.count(typeof signal === 'string' || signal.kind === 'setup' ? 'malformed' : 'stray');
+    connection.destroy();
+  }
+
+  onLost(_failure: unknown, connection: TpktConnection): void {
+    this.#unidentified.delete(connection);
+  }
+
+  #accept(pipe: TcpStream): TpktConnection | null {
+    if (this.#unidentified.size >= this.core.limits.unidentifiedConnections) {
+      this.core.count('overload');
+      return null;
+    }
+    const connection = TpktConnection.accept(this.core, pipe, this);
+    this.#unidentified.add(connection);
+    return connection;
+  }
+
+  #dropUnidentified(): void {
+    for (const connection of this.#unidentified) connection.destroy();
+    this.#unidentified.clear();
+  }
+}

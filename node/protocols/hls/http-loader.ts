@@ -1,0 +1,185 @@
+// The player's HTTP loader. Each load is a GET with the viewer's headers and cookies. The loader records metrics for
+// every request and reports failures.
+
+import type { ReportError } from '../../base/error-fields.ts';
+import { HttpClient } from '../http/client.ts';
+import { describeResponse, requestErrorOf } from '../http/request-error.ts';
+import type { CookieJar } from '../http/cookies.ts';
+import { cookieSecrets } from '../http/excerpt.ts';
+import { REDIRECT_STATUSES } from '../http/redirect.ts';
+import type { ReadThrottle } from '../http/transport/read-throttle.ts';
+import type { HttpTransport } from '../http/transport/transport.ts';
+import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
+import { withoutQuery } from './playlist-urls.ts';
+import type { HlsLoader, LoadRequest, LoadResult } from './loader.ts';
+import { InterruptibleSleep } from './interruptible-sleep.ts';
+import type { HlsSeries } from './metrics.ts';
+
+export interface HttpLoaderContext {
+  readonly transport: HttpTransport;
+  readonly cookies: CookieJar;
+  /** Header names and values, alternating. */
+  readonly fields: readonly string[];
+  /** Header fields for the stream's own origin, used instead of `fields`. Credentials in the URL must not be sent to other origins. */
+  readonly home: { readonly origin: string; readonly fields: readonly string[] };
+  readonly series: HlsSeries;
+  readonly line: ReadThrottle | null;
+  readonly delayMs: number;
+  readonly memory: BodyMemoryBudget;
+  readonly fail: ReportError;
+  readonly reportGeneratorError: (cause: string, example: string) => void;
+}
+
+const REDIRECTS_MAX = 10;
+const PATH_CHARACTERS = 100;
+const EMPTY_BODY = new Uint8Array();
+const ABORTED = {
+  ended: 'cut',
+  status: 0,
+  bytes: 0,
+  firstByteMs: 0,
+  totalMs: 0,
+  ageS: 0,
+  text: () => '',
+  content: () => EMPTY_BODY,
+} as const;
+
+export class HttpLoader implements HlsLoader {
+  readonly #context: HttpLoaderContext;
+  readonly #client: HttpClient;
+  readonly #delay: InterruptibleSleep;
+  #isAborted = false;
+
+  constructor(context: HttpLoaderContext) {
+    this.#context = context;
+    this.#client = new HttpClient({ transport: context.transport, cookies: context.cookies, observer: null, line: context.line });
+    this.#delay = new InterruptibleSleep(context.transport.clock);
+  }
+
+  async get(load: LoadRequest): Promise<LoadResult> {
+    const { name, url, range, keepsBody, dueMs, timeoutMs, firstByteMsMax } = load;
+    const { series, transport, delayMs, memory } = this.#context;
+    const startedMs = transport.clock.nowMs();
+    this.#isAborted = false;
+    if (delayMs > 0) await this.#delay.until(startedMs + delayMs);
+    if (this.#isAborted) return { ...ABORTED, url, endMs: startedMs };
+    const isPlaylist = name.startsWith('playlist');
+    const headers = this.#headersOf(load, isPlaylist);
+    const request = { ...url, method: 'GET', headers, body: undefined };
+    const response = await this.#client.send(request, dueMs, {
+      timeoutMs,
+      firstByteMsMax,
+      redirectsMax: REDIRECTS_MAX,
+      body: keepsBody ? 'text' : 'count',
+      ...(isPlaylist && { memory }),
+    });
+    const { status, bodyBytes, firstByteMs, endMs } = response;
+    const defect = defectOf(load, response, isPlaylist);
+    const isOk = response.ended === 'answered' && isContent(status) && defect === null;
+    const ended = isOk ? 'ok' : response.ended === 'interrupted' ? 'cut' : 'failed';
+    // Players tolerate an ignored Range header, but download many times the bytes.
+    const isRangeIgnored = isOk && range !== null && status === 200 && bodyBytes !== range.length;
+    if (ended !== 'cut') series.request(name, response, isOk && !isRangeIgnored);
+    if (ended === 'failed') this.#reportError(name, response, defect);
+    if (isRangeIgnored)
+      this.#reportError(name, response, {
+        cause: 'range-ignored',
+        why: `requested ${range.length} bytes, but received the whole resource of ${bodyBytes}`,
+      });
+    return {
+      ended,
+      status,
+      bytes: bodyBytes,
+      firstByteMs: firstByteMs - startedMs,
+      totalMs: endMs - startedMs,
+      endMs,
+      url: response.request,
+      ageS: isOk ? ageOf(response) : 0,
+      text: () => this.#read(response),
+      content: () => response.content(),
+    };
+  }
+
+  #headersOf({ url, range, keepsBody }: LoadRequest, isPlaylist: boolean): readonly string[] {
+    const { home } = this.#context;
+    const { fields } = url.origin === home.origin ? home : this.#context;
+    if (range !== null) return [...fields, 'range', `bytes=${range.offset}-${range.offset + range.length - 1}`];
+    // Media bodies are inspected as received, so they are requested without compression.
+    return (keepsBody && !isPlaylist) || fields.includes('accept-encoding') ? fields : [...fields, 'accept-encoding', 'gzip'];
+  }
+
+  /** Releases the body, because a VOD playlist can be megabytes long and its viewer stays for hours. */
+  #read(response: HttpResponse): string {
+    const text = response.text();
+    this.#client.releaseBody();
+    return text;
+  }
+
+  progress(): { readonly bytes: number; readonly firstByteMs: number } {
+    const { bodyBytes, firstByteMs, dispatchedMs } = this.#client.progress;
+    return { bytes: bodyBytes, firstByteMs: firstByteMs - dispatchedMs };
+  }
+
+  abort(): void {
+    this.#isAborted = true;
+    this.#delay.wake();
+    this.#client.abort();
+  }
+
+  cut(): void {
+    this.#client.cut();
+  }
+
+  release(): void {
+    this.#client.release();
+  }
+
+  #reportError(name: string, response: HttpResponse, defect: ResponseDefect | null): void {
+    const { series, cookies, fail, reportGeneratorError } = this.#context;
+    if (response.ended === 'refused') {
+      const { origin } = response.request;
+      series.error('target-refused');
+      return fail('target-refused', `${name}: the stream refers to ${origin}, which is not among the run's targets: add it to them`);
+    }
+    const what = `${name} ${withoutQuery(response.request.path).slice(0, PATH_CHARACTERS)}`;
+    const { side, cause, example, fields } =
+      defect === null
+        ? requestErrorOf(what, response, () => describeResponse(response, () => cookieSecrets(cookies, response)))
+        : { side: 'target', cause: defect.cause, example: `${what}: ${defect.why}`, fields: {} };
+    series.error(cause);
+    if (side === 'target') fail(cause, example, { ...fields, request: name });
+    else reportGeneratorError(cause, example);
+  }
+}
+
+interface ResponseDefect {
+  readonly cause: string;
+  readonly why: string;
+}
+
+const isContent = (status: number): boolean => status === 200 || status === 206;
+
+/** Detects errors in a response that its status does not show. */
+function defectOf({ name, keepsBody, isClear }: LoadRequest, response: HttpResponse, isPlaylist: boolean): ResponseDefect | null {
+  const { ended, status, redirects, bodyBytes } = response;
+  if (ended === 'timeout' && status !== 0) {
+    return {
+      cause: 'timeout',
+      why: `received ${bodyBytes} bytes, but the response did not finish within ${Math.round(response.endMs - response.dueMs)} ms`,
+    };
+  }
+  if (ended !== 'answered') return null;
+  if (REDIRECT_STATUSES.has(status) && redirects >= REDIRECTS_MAX)
+    return { cause: 'redirect-limit', why: `more than ${REDIRECTS_MAX} redirects` };
+  if (!isContent(status)) return null;
+  if (keepsBody && response.bodyProblem !== null) return { cause: 'body-unreadable', why: response.bodyProblem };
+  // Subtitle segments are empty when there is no speech.
+  if (bodyBytes === 0 && !isPlaylist && name !== 'subtitles') return { cause: 'not-media', why: 'an empty response' };
+  return isClear === true && isHtmlPage(response) ? { cause: 'not-media', why: `an HTML page of ${bodyBytes} bytes` } : null;
+}
+
+/** Uses the first byte where possible, because servers label media with many different content types. */
+const isHtmlPage = ({ leadByte, headers }: HttpResponse): boolean =>
+  headers['content-encoding'] === undefined ? leadByte === '<'.charCodeAt(0) : /^text\/html/i.test(headers['content-type'] ?? '');
+
+const ageOf = ({ headers }: HttpResponse): number => Math.max(0, Number(headers.age) || 0);

@@ -1,0 +1,328 @@
+// A viewer's playback session. It restarts the player after a fatal error, as a user reloads a stuck page, and seeks if
+// the scenario specifies it. The viewers of a group share the HTTP transport, the metrics and the playlist cache.
+
+import type { Clock } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
+import { type CookieJar, createCookieJar } from '../http/cookies.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { renderFields } from '../http/render.ts';
+import { ReadThrottle } from '../http/transport/read-throttle.ts';
+import { createHttpTransport, type HttpTransport } from '../http/transport/transport.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
+import { drawThinkMs } from '../../plan/option-schemas.ts';
+import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import { queryOf } from './playlist-urls.ts';
+import { InterruptibleSleep } from './interruptible-sleep.ts';
+import { HttpLoader } from './http-loader.ts';
+import { SegmentVerifier, type SegmentVerifierInit } from './segment-verifier.ts';
+import type { HlsSeries } from './metrics.ts';
+import type { StreamOptions } from './options.ts';
+import { HlsPlayer, type PlayerEnd, type PlayerSink } from './player.ts';
+import { PlaylistCache } from './playlist-cache.ts';
+
+const RESTART = { distribution: 'fixed', ms: 3000 } as const;
+const RESTART_MS_MAX = 60_000;
+/** A viewer that leaves sooner than this without a first frame is not an error, because it may have only just started. */
+const FIRST_FRAME_GRACE_MS = 2000;
+/** Size limits for one playlist, and for all playlists that a worker downloads concurrently. */
+const PLAYLIST_BYTES_MAX = 8 * 1024 * 1024;
+const PLAYLIST_BYTES_TOTAL_MAX = 256 * 1024 * 1024;
+/** One in this many viewers verifies its segments. */
+const VERIFIED_EVERY = 100;
+/** Interval between latency samples of one viewer, in seconds. */
+const LATENCY_EVERY = 5;
+
+export interface HlsViewerGroupInit {
+  readonly options: StreamOptions;
+  readonly series: HlsSeries;
+  readonly recorder: Recorder;
+  readonly clock: Clock;
+  readonly admitTarget: (url: string) => void;
+  readonly link: ConnectionSettings;
+  readonly trace?: Trace | undefined;
+}
+
+/** State shared by the viewers of a group in one worker. */
+export class HlsViewerGroup {
+  readonly init: HlsViewerGroupInit;
+  readonly transport: HttpTransport;
+  readonly url: Template;
+  readonly headers: readonly (readonly [string, Template])[];
+  readonly sessions = new Set<PlaybackSession>();
+  readonly memory = { bytes: 0, bytesMax: PLAYLIST_BYTES_TOTAL_MAX, bodyBytesMax: PLAYLIST_BYTES_MAX };
+  readonly #playlists = new PlaylistCache();
+  readonly read = (text: string): ReturnType<PlaylistCache['read']> => this.#playlists.read(text);
+  #ticks = 0;
+  #viewers = 0;
+
+  constructor(init: HlsViewerGroupInit) {
+    const { options, series, clock, admitTarget, link } = init;
+    this.init = init;
+    this.transport = createHttpTransport({
+      clock,
+      admitTarget,
+      connections: 'per-endpoint',
+      connectionsMax: 1,
+      keepAlive: true,
+      timeoutMs: options.timeout,
+      link,
+      figures: series.sockets,
+      trace: init.trace,
+    });
+    this.url = compileTemplate(options.url);
+    const own = Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), value] as const);
+    this.headers = [...new Map([['user-agent', 'quilt-swarm'], ...own])].map(([name, value]) => [name, compileTemplate(value)]);
+  }
+
+  /** Returns a verifier for a sampled viewer, and null for the others. */
+  createVerifier(fail: SegmentVerifierInit['fail']): SegmentVerifier | null {
+    const { options, recorder } = this.init;
+    return options.verify && this.#viewers++ % VERIFIED_EVERY === 0 ? new SegmentVerifier({ recorder, fail }) : null;
+  }
+
+  /** Records the playing time, stall time and latency of the viewers. Called once per second. */
+  recordMetrics(): void {
+    const { series, clock } = this.init;
+    const nowMs = clock.nowMs();
+    const tick = this.#ticks++;
+    let at = 0;
+    for (const session of this.sessions) {
+      session.countTimes(nowMs);
+      if ((at++ + tick) % LATENCY_EVERY !== 0) continue;
+      const latencyMs = session.latencyMs(nowMs);
+      if (latencyMs !== null) series.latency.record(latencyMs);
+    }
+    this.transport.countBytes();
+  }
+}
+
+export interface PlaybackSessionInit {
+  readonly context: EndpointContext;
+  readonly captured: TemplateValues;
+  /** Cookies from the `before` requests, which may have logged the viewer in. */
+  readonly cookies: CookieJar | null;
+}
+
+export class PlaybackSession {
+  readonly #group: HlsViewerGroup;
+  readonly #init: PlaybackSessionInit;
+  readonly #loaders: HttpLoader[] = [];
+  #player: HlsPlayer | null = null;
+  #dueMs = 0;
+  #hasStarted = false;
+  #hasFailed = false;
+  /** The stall between a failed player and the first frame of a later one: its start, and the time up to which it has been counted. */
+  #outage: { readonly sinceMs: number; countedMs: number } | null = null;
+  readonly #slowLink: ReadThrottle | null;
+  readonly #delayMs: number;
+  readonly #verifier: SegmentVerifier | null;
+  readonly #restarting: InterruptibleSleep;
+
+  constructor(group: HlsViewerGroup, init: PlaybackSessionInit) {
+    this.#group = group;
+    this.#init = init;
+    const { options, clock } = group.init;
+    const line = options.lines === undefined ? undefined : pickByFraction(options.lines, init.context.rng.float());
+    this.#slowLink = line?.down === undefined ? null : new ReadThrottle(clock, line.down);
+    this.#delayMs = line?.delay ?? 0;
+    this.#restarting = new InterruptibleSleep(clock);
+    this.#verifier = group.createVerifier(init.context.fail);
+  }
+
+  /** Plays until the stream ends or the viewer leaves. `onFirstFrame` is called when playback starts. */
+  async run(dueMs: number, onFirstFrame: () => void): Promise<'over' | 'left'> {
+    const { sessions, init } = this.#group;
+    this.#dueMs = dueMs;
+    sessions.add(this);
+    const end = await this.#keepWatching(onFirstFrame);
+    sessions.delete(this);
+    this.#endOutage(init.clock.nowMs());
+    this.#reportIfNeverStarted();
+    return end;
+  }
+
+  async #keepWatching(onFirstFrame: () => void): Promise<'over' | 'left'> {
+    const { clock, options, series } = this.#group.init;
+    const { context } = this.#init;
+    let failures = 0;
+    for (let dueMs = this.#dueMs; context.leaving === null; dueMs = clock.nowMs()) {
+      const end = await this.#watch(dueMs, onFirstFrame);
+      if (end === 'over' && options.repeat) {
+        if (this.#player?.isVod === true) continue;
+        this.#reportError('stream-ended', 'the live stream ended (EXT-X-ENDLIST), so the viewer left');
+      }
+      if (end !== 'failed') return end;
+      this.#player = null;
+      series.restarts.add(1);
+      context.session?.('lost');
+      // Reset the backoff after a long period of successful playback.
+      if ((this.#outage?.sinceMs ?? dueMs) - dueMs > RESTART_MS_MAX) failures = 0;
+      const waitMs = exponentialBackoffMs(drawThinkMs(options.restart ?? RESTART, context.rng.float), Math.min(10, failures++));
+      if (context.leaving === null) await this.#restarting.until(clock.nowMs() + Math.min(RESTART_MS_MAX, waitMs));
+    }
+    return 'left';
+  }
+
+  /** Records the time spent playing and stalled since the last call. */
+  countTimes(nowMs: number): void {
+    const { stalled } = this.#group.init.series;
+    let { playedMs = 0, stalledMs = 0 } = this.#player?.takeTimes(nowMs) ?? {};
+    if (this.#outage !== null) {
+      stalledMs += nowMs - this.#outage.countedMs;
+      this.#outage.countedMs = nowMs;
+    }
+    if (playedMs >= 1) stalled.add(false, Math.round(playedMs));
+    if (stalledMs >= 1) stalled.add(true, Math.round(stalledMs));
+  }
+
+  latencyMs(nowMs: number): number | null {
+    return this.#player?.latencyMs(nowMs) ?? null;
+  }
+
+  #endOutage(nowMs: number): void {
+    if (this.#outage === null) return;
+    this.countTimes(nowMs);
+    this.#group.init.series.stallDuration.record(nowMs - this.#outage.sinceMs);
+    this.#outage = null;
+  }
+
+  readonly #fail = (cause: string, example: string, fields?: ErrorFields): void => {
+    this.#hasFailed = true;
+    this.#init.context.fail(cause, example, fields);
+  };
+
+  #reportError(cause: string, example: string): void {
+    this.#group.init.series.error(cause);
+    this.#fail(cause, example);
+  }
+
+  /** Call this when the endpoint is asked to leave. */
+  leave(): void {
+    this.#restarting.wake();
+    this.#player?.leave();
+  }
+
+  cut(): void {
+    for (const loader of this.#loaders) loader.cut();
+  }
+
+  async #watch(dueMs: number, onFirstFrame: () => void): Promise<PlayerEnd> {
+    const { url, headers, read, init, transport, memory } = this.#group;
+    const { context, captured, cookies } = this.#init;
+    const { options, series, clock } = init;
+    const written = url.render(context.values, captured);
+    const fields = renderFields(headers, context.values, captured);
+    const streamUrl = written === undefined ? undefined : splitUrl(written);
+    if (streamUrl === undefined || fields === undefined) {
+      context.reportGeneratorError(
+        'cannot-render',
+        written === undefined ? `a variable has no value in ${url.source}` : `not an http(s) URL: ${written}`,
+      );
+      return 'left';
+    }
+    const jar = cookies ?? createCookieJar();
+    const { reportGeneratorError } = context;
+    const home = { origin: streamUrl.origin, fields: withUrlCredentials(fields, written) ?? fields };
+    const viewer = {
+      transport,
+      cookies: jar,
+      fields,
+      home,
+      series,
+      fail: this.#fail,
+      reportGeneratorError,
+      line: this.#slowLink,
+      delayMs: this.#delayMs,
+      memory,
+    };
+    const openChannel = (): HttpLoader => {
+      const loader = new HttpLoader(viewer);
+      this.#loaders.push(loader);
+      return loader;
+    };
+    const config = {
+      clock,
+      read,
+      openChannel,
+      isLowLatency: options.lowLatency,
+      isInspected: this.#verifier !== null,
+      timeoutMs: options.timeout,
+      query: options.keepQuery ? queryOf(streamUrl) : '',
+      quality: options.quality,
+      bufferS: options.buffer === undefined ? null : options.buffer / 1000,
+      audio: options.audio ?? null,
+      subtitles: options.subtitles ?? null,
+    };
+    const player = new HlsPlayer(config, streamUrl, this.#sink(dueMs, onFirstFrame));
+    this.#player = player;
+    const seeking = options.seek === undefined ? null : this.#seekNow(player);
+    const end = await player.run(dueMs);
+    if (seeking !== null) seeking.isOver = true;
+    const endMs = clock.nowMs();
+    this.countTimes(endMs);
+    if (end === 'failed' && this.#hasStarted) this.#outage ??= { sinceMs: player.stalledSinceMs(endMs), countedMs: endMs };
+    for (const loader of this.#loaders.splice(0)) loader.release();
+    return end;
+  }
+
+  #sink(dueMs: number, onFirstFrame: () => void): PlayerSink {
+    const { series } = this.#group.init;
+    return {
+      verifier: this.#verifier,
+      firstFrame: (atMs) => {
+        series.firstFrame.record(atMs - (this.#hasStarted ? dueMs : this.#dueMs));
+        this.#hasStarted = true;
+        this.#endOutage(atMs);
+        this.#init.context.session?.('up');
+        onFirstFrame();
+      },
+      stalled: (forMs) => series.stallDuration.record(forMs),
+      fragmentLoaded(bps, share) {
+        if (bps > 0) series.bitrate.record(bps);
+        if (share !== null) series.loadTimeRatio.record(share);
+      },
+      switched: (isUp) => (isUp ? series.switchedUp : series.switchedDown).add(1),
+      stale: () => series.stale.add(1),
+      fellBehindWindow: () => series.fellBehindWindow.add(1),
+      onError: (cause, example) => this.#reportError(cause, example),
+    };
+  }
+
+  /** If playback never started, the whole wait is recorded as the startup time. */
+  #reportIfNeverStarted(): void {
+    const { clock, series } = this.#group.init;
+    const waitedMs = clock.nowMs() - this.#dueMs;
+    if (this.#hasStarted || waitedMs < FIRST_FRAME_GRACE_MS) return;
+    series.firstFrame.record(waitedMs);
+    if (!this.#hasFailed) this.#reportError(UNANSWERED, `playback had not started after ${Math.round(waitedMs)} ms, when the viewer left`);
+  }
+
+  #seekNow(player: HlsPlayer): { isOver: boolean } {
+    const { options, clock } = this.#group.init;
+    const { rng, signal } = this.#init.context;
+    const state = { isOver: false };
+    const loop = async (): Promise<void> => {
+      while (options.seek !== undefined) {
+        const how = await clock.until(clock.nowMs() + Math.max(100, drawThinkMs(options.seek, rng.float)), signal);
+        if (how === 'aborted' || state.isOver) return;
+        player.seek(rng.float());
+      }
+    };
+    void loop();
+    return state;
+  }
+}
+
+/** Picks an entry by its fraction. Returns undefined if `at` is beyond the sum of all fractions. */
+function pickByFraction<Share extends { readonly share: number }>(shares: readonly Share[], at: number): Share | undefined {
+  let before = 0;
+  return shares.find(({ share }) => {
+    before += share;
+    return at < before;
+  });
+}

@@ -1,0 +1,377 @@
+// A simulated HLS player for one playback of a stream. It loads the first playlist, runs one track for the video and
+// one for each alternate rendition, selects the quality (ABR), and tracks playback. It ends when the stream ends, after
+// a fatal error, or when the viewer leaves. It reports events to its sink and does not depend on HTTP or metrics.
+
+import type { SplitUrl } from '../http/types.ts';
+import { type PlaylistBase, playlistBaseOf, redactedUrl } from './playlist-urls.ts';
+import { BandwidthEstimator } from './bandwidth-estimator.ts';
+import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
+import { InterruptibleSleep } from './interruptible-sleep.ts';
+import type { SegmentVerifier } from './segment-verifier.ts';
+import { Playback, type PlaybackSink } from './playback.ts';
+import type { AlternateRendition, MediaPlaylist, VariantStream } from './playlist-types.ts';
+import { type AbrInput, type AbrRule, chooseQuality, isTooSlow } from './abr.ts';
+import { audioUri, findAlternate, Renditions } from './renditions.ts';
+import { type HlsFragment, LAG_TARGETS, type PlaylistUpdate, type RenditionTimeline } from './timeline.ts';
+import { HlsTrack, type TrackConfig, type TrackOwner } from './track.ts';
+
+export type PlayerEnd = 'over' | 'failed' | 'left';
+
+export interface PlayerSink extends PlaybackSink {
+  /** `bps` is the rendition's bit rate. The second argument is the download time divided by the duration, or null for a preload hint. */
+  readonly fragmentLoaded: (bps: number, fraction: number | null) => void;
+  /** Verifies the loaded media, or null if this viewer does not verify. */
+  readonly verifier: Pick<SegmentVerifier, 'readInitSegment' | 'verifyFragment'> | null;
+  readonly switched: (isUp: boolean) => void;
+  /** A reload had no new segments although some were due. */
+  readonly stale: () => void;
+  /** The next segment had left the live playlist, so the player jumped ahead. */
+  readonly fellBehindWindow: () => void;
+  readonly onError: (cause: string, example: string) => void;
+}
+
+export interface PlayerConfig extends TrackConfig {
+  readonly quality: AbrRule;
+  /** Maximum forward buffer, or null for the browser default. */
+  readonly bufferS: number | null;
+  /** Language or name of the audio rendition, or null for the stream's default. */
+  readonly audio: string | null;
+  /** Language or name of the subtitle rendition, or null for none. */
+  readonly subtitles: string | null;
+  readonly openChannel: () => HlsLoader;
+}
+
+/** Browsers buffer 30 seconds or 60 MB, whichever is longer, up to ten minutes (hls.js 1.7). */
+const BUFFER_S = 30;
+const BUFFER_BITS = 8 * 60_000_000;
+const BUFFER_S_MAX = 600;
+/** The initial bandwidth estimate is the bit rate of the first rendition, up to this limit. */
+const ASSUMED_BPS_MAX = 5_000_000;
+/** A live playlist is stale if it has not advanced for this many target durations. */
+const STALE_TARGETS = 1.5;
+const RETRY_MS = 1000;
+
+interface Readiness {
+  readonly untilS: number;
+  readonly isAll: boolean;
+}
+
+export class HlsPlayer {
+  readonly #config: PlayerConfig;
+  readonly #sink: PlayerSink;
+  readonly #playback: Playback;
+  readonly #media: HlsLoader;
+  readonly #retryTimer: InterruptibleSleep;
+  readonly #main: HlsTrack;
+  readonly #alternates: HlsTrack[] = [];
+  /** Buffer state of the tracks that playback requires. Null while a track has nothing buffered. */
+  readonly #ready = new Map<HlsTrack, Readiness | null>();
+  #base: PlaylistBase;
+  #renditions = new Renditions([]);
+  /** Start offset from the multivariant playlist (EXT-X-START). */
+  #startS: number | null = null;
+  /** A stale playlist is reported once, until it advances again. */
+  #isPlaylistStale = false;
+  #bandwidth = new BandwidthEstimator(ASSUMED_BPS_MAX);
+  #last: number | null = null;
+  #end: PlayerEnd | null = null;
+  #onPlaylistLoaded: () => void = () => {};
+
+  constructor(config: PlayerConfig, place: SplitUrl, sink: PlayerSink) {
+    this.#config = config;
+    this.#base = playlistBaseOf(place, [], null);
+    this.#sink = sink;
+    this.#playback = new Playback(sink);
+    this.#media = config.openChannel();
+    this.#retryTimer = new InterruptibleSleep(config.clock);
+    this.#main = new HlsTrack(config, this.#videoCallbacks(), config.openChannel(), this.#media);
+    this.#ready.set(this.#main, null);
+  }
+
+  async run(dueMs: number): Promise<PlayerEnd> {
+    const isLoaded = await this.#begin(dueMs);
+    if (!isLoaded) return this.#end ?? 'failed';
+    const playlistLoaded = new Promise<void>((resolve) => {
+      this.#onPlaylistLoaded = resolve;
+    });
+    const main = this.#main.run();
+    if (this.#main.timeline === null) await playlistLoaded;
+    await Promise.all([main, ...this.#alternates.map((track) => track.run())]);
+    // After a failure the stall continues: see stalledSinceMs().
+    if (this.#end !== 'failed') this.#playback.end(this.#config.clock.nowMs());
+    return this.#end ?? 'left';
+  }
+
+  leave(): void {
+    this.#stop('left');
+  }
+
+  /** Seeks to a position in the playable range, from 0 to 1. */
+  seek(fraction: number): void {
+    const { timeline } = this.#main;
+    if (timeline === null || !this.#playback.hasBegun) return;
+    const nowMs = this.#config.clock.nowMs();
+    const endS = timeline.isOver ? timeline.edgeS : timeline.syncS(nowMs, this.#config.isLowLatency);
+    this.#goTo(timeline.beginS + fraction * Math.max(0, endS - timeline.beginS), nowMs);
+  }
+
+  /** Returns the distance from the live edge, or null if the stream is not live or playback has not started. */
+  latencyMs(nowMs: number): number | null {
+    const { timeline } = this.#main;
+    if (timeline === null || timeline.isOver || !this.#playback.hasBegun) return null;
+    return Math.max(0, 1000 * (timeline.liveS(nowMs) - this.#playback.positionS(nowMs)));
+  }
+
+  stalledSinceMs(nowMs: number): number {
+    return this.#playback.stalledSinceMs(nowMs);
+  }
+
+  get isVod(): boolean {
+    return this.#main.timeline?.isVod === true;
+  }
+
+  takeTimes(nowMs: number): ReturnType<Playback['takeTimes']> {
+    return this.#playback.takeTimes(nowMs);
+  }
+
+  #stop(end: PlayerEnd): void {
+    if (this.#end !== null) return;
+    this.#end = end;
+    this.#onPlaylistLoaded();
+    this.#retryTimer.wake();
+    this.#media.abort();
+    for (const track of [this.#main, ...this.#alternates]) track.stop();
+  }
+
+  /** Loads the stream's first playlist, with one retry. */
+  async #begin(dueMs: number): Promise<boolean> {
+    const { clock, timeoutMs, read } = this.#config;
+    for (const tryMs of [dueMs, null]) {
+      const request = { name: 'playlist', url: this.#base.url, range: null, keepsBody: true, timeoutMs } as const;
+      const loaded = await this.#media.get({ ...request, dueMs: tryMs ?? clock.nowMs() });
+      if (this.#end !== null) return false;
+      if (loaded.ended === 'ok') {
+        const playlist = read(loaded.text());
+        if (typeof playlist === 'string') {
+          this.#sink.onError('playlist-malformed', `${redactedUrl(loaded.url)}: ${playlist}`);
+          return false;
+        }
+        this.#base = playlistBaseOf(loaded.url, playlist.variables, null);
+        this.#startS = playlist.startS;
+        if (playlist.kind === 'main') this.#choose(playlist.variants, playlist.firstIndex);
+        else this.#playMediaPlaylist(playlist, loaded);
+        return true;
+      }
+      if (tryMs !== null) await this.#retryTimer.until(clock.nowMs() + RETRY_MS);
+      if (this.#end !== null) return false;
+    }
+    return false;
+  }
+
+  #playMediaPlaylist(playlist: MediaPlaylist, loaded: LoadResult): void {
+    const { origin, path } = loaded.url;
+    this.#choose([{ uri: origin + path, isRedundant: false, bps: 0, averageBps: 0, name: '', audio: [], subtitles: [] }], 0);
+    this.#main.begin(0, { playlist, loaded });
+  }
+
+  #choose(variants: readonly VariantStream[], first: number): void {
+    const { quality, audio, subtitles } = this.#config;
+    this.#renditions = new Renditions(variants);
+    this.#bandwidth = new BandwidthEstimator(Math.min(ASSUMED_BPS_MAX, variants[first]?.bps ?? ASSUMED_BPS_MAX));
+    const isFixed = quality === 'highest' || quality === 'lowest';
+    const index = isFixed ? chooseQuality(quality, this.#abrInput(0)) : first;
+    this.#main.begin(index, null);
+    const variant = variants[index] as VariantStream;
+    this.#expect('audio', audio, variant.audio);
+    this.#expect('subtitles', subtitles, variant.subtitles);
+    this.#add(variant, (each) => audioUri(each, audio), 'audio segment');
+    this.#add(variant, (each) => findAlternate(each.subtitles, subtitles)?.uri ?? null, 'subtitles');
+  }
+
+  #expect(option: string, wanted: string | null, tracks: readonly AlternateRendition[]): void {
+    if (wanted === null || findAlternate(tracks, wanted) !== undefined) return;
+    const known = tracks.map(({ language, name }) => language || name).join(', ');
+    this.#sink.onError('track-unknown', `${option}: ${wanted} was requested, but the stream offers ${known || 'no alternatives'}`);
+  }
+
+  #add(first: VariantStream, uriWith: (variant: VariantStream) => string | null, requestName: HlsRequestName): void {
+    const uri = uriWith(first);
+    if (uri === null) return;
+    const { openChannel } = this.#config;
+    const isNeeded = requestName !== 'subtitles';
+    const owner = this.#alternateCallbacks((variant) => uriWith(variant) ?? uri, requestName, isNeeded);
+    const track = new HlsTrack(this.#config, owner, openChannel(), openChannel());
+    track.begin(
+      this.#renditions.variants.findIndex((variant) => (uriWith(variant) ?? uri) === uri),
+      null,
+    );
+    this.#alternates.push(track);
+    if (isNeeded) this.#ready.set(track, null);
+  }
+
+  /** The callbacks that all tracks share. */
+  #commonCallbacks(requestName: HlsRequestName): Pick<TrackOwner, 'requestName' | 'bufferS' | 'aheadS' | 'onError' | 'base'> {
+    return {
+      requestName,
+      bufferS: (index) => this.#bufferS(requestName === 'segment' ? index : (this.#last ?? 0)),
+      aheadS: (untilS) => untilS - this.#playback.positionS(this.#config.clock.nowMs()),
+      onError: this.#sink.onError,
+      base: () => this.#base,
+    };
+  }
+
+  #videoCallbacks(): TrackOwner {
+    return {
+      ...this.#commonCallbacks('segment'),
+      uriOf: (index) => this.#renditions.variants[index]?.uri ?? '',
+      referenceTimeline: () => null,
+      beginS: (track, hasFallenBehind) => this.#beginS(track, hasFallenBehind),
+      choose: (_, fragmentS) => chooseQuality(this.#config.quality, this.#abrInput(fragmentS)),
+      ready: (track, untilS, isAll) => this.#onBuffered(track, { untilS, isAll }),
+      skipped: (lengthS) => this.#playback.skip(lengthS, this.#config.clock.nowMs()),
+      updated: (update, timeline) => this.#updated(update, timeline),
+      initSegmentLoaded: (section) => this.#sink.verifier?.readInitSegment(section.content()),
+      loaded: (fragment, index, loaded) => this.#loaded(fragment, index, loaded),
+      canSwitchDown: (index) => this.#config.quality === 'auto' && this.#below(index) !== undefined,
+      isTooSlow: (fragment, index, forMs) => this.#isTooSlow(fragment, index, forMs),
+      discard: (index) => this.#renditions.maybeDiscard((variant) => variant === this.#renditions.variants[index]),
+      onFatalError: () => this.#stop('failed'),
+    };
+  }
+
+  /**
+   * Callbacks for an alternate track, which follows the rendition group of the current variant. Its renditions are
+   * identified by the index of the first variant that uses them.
+   */
+  #alternateCallbacks(uriWith: (variant: VariantStream) => string, requestName: HlsRequestName, isNeeded: boolean): TrackOwner {
+    const uris = this.#renditions.variants.map(uriWith);
+    const played = (fragmentS: number): number => {
+      const { index } = this.#main;
+      return typeof this.#renditions.rates[index] === 'number' ? index : chooseQuality(this.#config.quality, this.#abrInput(fragmentS));
+    };
+    return {
+      ...this.#commonCallbacks(requestName),
+      uriOf: (index) => uris[index] ?? '',
+      referenceTimeline: () => this.#main.timeline,
+      beginS: () => this.#playback.positionS(this.#config.clock.nowMs()),
+      choose: (_, fragmentS) => uris.indexOf(uris[played(fragmentS)] ?? ''),
+      ready: (track, untilS, isAll) => (isNeeded ? this.#onBuffered(track, { untilS, isAll }) : undefined),
+      skipped: () => {},
+      updated: () => {},
+      initSegmentLoaded: () => {},
+      loaded: () => {},
+      canSwitchDown: () => false,
+      isTooSlow: () => false,
+      discard: (index) => isNeeded && this.#renditions.maybeDiscard((variant) => uriWith(variant) === uris[index]),
+      onFatalError: (track) => (isNeeded ? this.#stop('failed') : track.stop()),
+    };
+  }
+
+  #beginS(track: HlsTrack, hasFallenBehind: boolean): number {
+    const nowMs = this.#config.clock.nowMs();
+    const timeline = track.timeline as RenditionTimeline;
+    const startS = hasFallenBehind ? null : (this.#startS ?? timeline.playlist.startS);
+    const positionS = startS === null ? timeline.syncS(nowMs, this.#config.isLowLatency) : timeline.offsetS(startS);
+    if (hasFallenBehind) this.#sink.fellBehindWindow();
+    this.#goTo(positionS, nowMs);
+    return positionS;
+  }
+
+  #goTo(positionS: number, nowMs: number): void {
+    this.#playback.seek(positionS, nowMs);
+    for (const track of this.#ready.keys()) this.#ready.set(track, null);
+    for (const track of [this.#main, ...this.#alternates]) if (track.timeline !== null) track.seek(positionS);
+  }
+
+  #onBuffered(track: HlsTrack, readiness: Readiness): void {
+    this.#ready.set(track, readiness);
+    let untilS = Number.POSITIVE_INFINITY;
+    let isAll = true;
+    for (const each of this.#ready.values()) {
+      if (each === null) return;
+      untilS = Math.min(untilS, each.untilS);
+      isAll &&= each.isAll;
+    }
+    const { clock } = this.#config;
+    const nowMs = clock.nowMs();
+    this.#playback.bufferUntil(untilS, isAll, nowMs);
+    if (isAll) clock.at(nowMs + 1000 * this.#playback.bufferedAheadS(nowMs) + 1, () => this.#endIfPlayedOut());
+  }
+
+  #endIfPlayedOut(): void {
+    if (this.#playback.isAtEnd(this.#config.clock.nowMs())) this.#stop('over');
+    if (this.#playback.hasBegun || this.#end !== null) return;
+    this.#sink.onError('playlist-malformed', `${redactedUrl(this.#base.url)}: the stream ends before playback can start`);
+    this.#stop('failed');
+  }
+
+  #updated(update: PlaylistUpdate, { advancedMs, playlist, isOver }: RenditionTimeline): void {
+    this.#onPlaylistLoaded();
+    const agoMs = this.#config.clock.nowMs() - advancedMs;
+    if (update === 'stale' && !isOver && agoMs > 1000 * STALE_TARGETS * playlist.targetS) this.#sink.stale();
+    const reportError = (cause: string, what: string): void => this.#sink.onError(cause, `${redactedUrl(this.#base.url)}: ${what}`);
+    const isStale = agoMs > 1000 * LAG_TARGETS * playlist.targetS;
+    if (isStale && !this.#isPlaylistStale) {
+      reportError(
+        'playlist-stale',
+        `no new segment for ${Math.round(agoMs / 1000)} s: the encoder has stopped, or a cache is serving an old playlist`,
+      );
+    }
+    this.#isPlaylistStale = isStale;
+    if (update === 'reset')
+      reportError('playlist-reset', `the media sequence number went back to ${playlist.first}, as after an encoder restart`);
+  }
+
+  #bufferS(index: number): number {
+    const bps = this.#renditions.variants[index]?.bps ?? 0;
+    return this.#config.bufferS ?? Math.min(BUFFER_S_MAX, bps === 0 ? BUFFER_S : Math.max(BUFFER_S, BUFFER_BITS / bps));
+  }
+
+  #abrInput(fragmentS: number): AbrInput {
+    const { timeline } = this.#main;
+    const { clock, isLowLatency } = this.#config;
+    const isLive = timeline?.isOver === false;
+    const last = this.#last;
+    const aheadS = this.#playback.hasBegun ? this.#playback.bufferedAheadS(clock.nowMs()) : 0;
+    return {
+      // With two fragments buffered, a bit rate peak cannot cause a stall, so the average rates apply.
+      rates: aheadS >= 2 * fragmentS ? this.#renditions.averageRates : this.#renditions.rates,
+      last,
+      bandwidth: this.#bandwidth,
+      aheadS,
+      aheadSMax: isLive ? timeline.holdBackS(isLowLatency) : this.#bufferS(last ?? 0),
+      fragmentS,
+      isLive,
+    };
+  }
+
+  #loaded(fragment: HlsFragment, index: number, loaded: LoadResult): void {
+    const { durationS, isPreloadHint } = fragment;
+    const { bytes, firstByteMs, totalMs } = loaded;
+    // The wait for a preload hint to become available is not a measure of bandwidth.
+    if (isPreloadHint) this.#bandwidth.add(bytes, 0, totalMs - firstByteMs);
+    else this.#bandwidth.add(bytes, firstByteMs, totalMs);
+    const { variants } = this.#renditions;
+    // A change to a redundant variant with the same bit rate is not a quality switch.
+    if (this.#last !== null && variants[this.#last]?.bps !== variants[index]?.bps) this.#sink.switched(index > this.#last);
+    this.#last = index;
+    this.#sink.fragmentLoaded(variants[index]?.bps ?? 0, isPreloadHint ? null : totalMs / (1000 * durationS));
+    this.#sink.verifier?.verifyFragment(fragment, loaded.content());
+  }
+
+  #below(index: number): number | undefined {
+    return this.#renditions.rates.slice(0, index).findLast((rate) => rate !== null) ?? undefined;
+  }
+
+  #isTooSlow({ durationS }: HlsFragment, index: number, forMs: number): boolean {
+    const lowerBps = this.#below(index);
+    if (lowerBps === undefined || !this.#playback.hasBegun) return false;
+    const { bytes, firstByteMs } = this.#media.progress();
+    const load = { bytes, firstByteMs, forMs, bps: this.#renditions.variants[index]?.bps ?? 0, lowerBps };
+    if (!isTooSlow(load, this.#abrInput(durationS))) return false;
+    this.#bandwidth.add(bytes, firstByteMs, forMs);
+    // Reset the estimate so that earlier fast downloads do not select the same rendition again.
+    if (this.#bandwidth.bps > lowerBps) this.#bandwidth.restart(lowerBps);
+    return true;
+  }
+}

@@ -1,0 +1,28 @@
+// A cache of parsed playlists, keyed by their text. All viewers of a stream receive the same text within a second, so
+// each process parses it once. The oldest entries are evicted, so that playlists with per-viewer signed URLs do not
+// exhaust memory.
+
+import type { Playlist } from './playlist-types.ts';
+import { parsePlaylist } from './parse-playlist.ts';
+
+const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
+
+export class PlaylistCache {
+  readonly #known = new Map<string, Playlist | string>();
+  #characters = 0;
+
+  /** Returns the parsed playlist, or an error message. */
+  read(text: string): Playlist | string {
+    const known = this.#known.get(text);
+    if (known !== undefined) return known;
+    const playlist = parsePlaylist(text);
+    this.#known.set(text, playlist);
+    this.#characters += text.length;
+    for (const oldest of this.#known.keys()) {
+      if (this.#characters <= CACHE_CHARACTERS_MAX) break;
+      this.#known.delete(oldest);
+      this.#characters -= oldest.length;
+    }
+    return playlist;
+  }
+}

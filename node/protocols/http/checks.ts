@@ -1,0 +1,240 @@
+// Compiles checks and captures. A check is an assertion about a response, and a capture extracts a value from it.
+// Neither throws, whatever the target sends; a body that is not JSON has no value at any path. The body is parsed at
+// most once per response.
+
+import { formatDuration } from '../../base/duration.ts';
+import { getAtJsonPath, type JsonPath, jsonText, parseJson, parseJsonPath } from '../../base/json-path.ts';
+import type { CaptureOptions, CheckOptions } from '../../plan/http-call-schema.ts';
+import { isStatusIn } from '../../plan/option-schemas.ts';
+import { compileJsonTemplate, compileTemplate, type Template } from '../../plan/template.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+
+/** The view of a response that checks and captures use. */
+export interface CheckedResponse {
+  readonly status: number;
+  /** Parsed on first use. */
+  readonly headers: () => Readonly<Record<string, string | string[] | undefined>>;
+  /** Empty unless a check or capture of the request needs it. */
+  readonly text: string;
+  /** The body as JSON, parsed on first use. */
+  readonly json: () => unknown;
+  readonly durationMs: number;
+  /** Renders a template with the endpoint's values. Returns undefined if a variable has no value. */
+  readonly render: (template: Template) => string | undefined;
+  /** Returns a number in [0, 1) from the endpoint's seeded generator. */
+  readonly random: () => number;
+}
+
+export interface ResponseCheck {
+  readonly name: string;
+  readonly needsBody: boolean;
+  readonly passes: (response: CheckedResponse) => boolean;
+  /** The part of the response that the check examines, and its value. Only traces use them. */
+  readonly source: string;
+  readonly find: (response: CheckedResponse) => string | undefined;
+  /** Undefined if check results are not recorded. */
+  readonly series: ReturnType<Recorder['rate']> | undefined;
+}
+
+export interface ResponseCapture {
+  readonly name: string;
+  /** The template name: captured.NAME. */
+  readonly key: string;
+  /** Description of where the value is taken from, for messages. */
+  readonly description: string;
+  readonly needsBody: boolean;
+  readonly extract: (response: CheckedResponse) => string | undefined;
+  /** True if a missing value is not an error. */
+  readonly isOptional: boolean;
+}
+
+type Predicate = Pick<ResponseCheck, 'passes' | 'needsBody'> & { readonly description: string };
+
+export function compileCheck(options: CheckOptions, recorder: Recorder | undefined): ResponseCheck {
+  const { description, passes, needsBody } = predicateOf(options);
+  const name = options.name ?? description;
+  return { name, passes, needsBody, ...sourceOf(options), series: recorder?.rate('checks', { check: name }) };
+}
+
+function sourceOf({ status, header, json, durationBelow }: CheckOptions): Pick<ResponseCheck, 'source' | 'find'> {
+  if (status !== undefined) return { source: 'status', find: (response) => String(response.status) };
+  if (header !== undefined) return { source: `header ${header}`, find: (response) => headerText(response, header.toLowerCase()) };
+  if (json !== undefined)
+    return { source: json, find: (response) => JSON.stringify(getAtJsonPath(response.json(), parseJsonPath(json) as JsonPath)) };
+  if (durationBelow !== undefined) return { source: 'duration', find: (response) => `${response.durationMs.toFixed(1)} ms` };
+  return { source: 'body', find: (response) => response.text };
+}
+
+function predicateOf(options: CheckOptions): Predicate {
+  const { status, header, json, bodyContains, bodyMatches, durationBelow } = options;
+  if (status !== undefined) {
+    const description = `status is ${status.map(([from, to]) => (from === to ? from : `${from}-${to}`)).join(' or ')}`;
+    return { description, needsBody: false, passes: (response) => isStatusIn(response.status, status) };
+  }
+  if (header !== undefined) {
+    const compare = comparisonOf(options);
+    const name = header.toLowerCase();
+    return {
+      description: `header ${header} ${compare.description}`,
+      needsBody: false,
+      passes: (response) => compare.holds(headerText(response, name), response),
+    };
+  }
+  if (json !== undefined) {
+    const compare = comparisonOf(options);
+    const path = parseJsonPath(json) as JsonPath;
+    return {
+      description: `${json} ${compare.description}`,
+      needsBody: true,
+      passes: (response) => compare.holds(getAtJsonPath(response.json(), path), response),
+    };
+  }
+  if (bodyContains !== undefined) {
+    const wanted = compileTemplate(bodyContains);
+    const passes = (response: CheckedResponse): boolean => response.text.includes(response.render(wanted) ?? MISSING_VALUE);
+    return { description: `body contains ${bodyContains}`, needsBody: true, passes };
+  }
+  if (bodyMatches !== undefined) {
+    const patternOf = compilePattern(bodyMatches);
+    return {
+      description: `body matches ${bodyMatches}`,
+      needsBody: true,
+      passes: (response) => patternOf(response)?.test(response.text) ?? false,
+    };
+  }
+  const limitMs = durationBelow ?? 0;
+  return {
+    description: `duration below ${formatDuration(limitMs)}`,
+    needsBody: false,
+    passes: (response) => response.durationMs < limitMs,
+  };
+}
+
+interface Comparison {
+  readonly description: string;
+  readonly holds: (value: unknown, response: CheckedResponse) => boolean;
+}
+
+/** Replaces a template that has no value, so that the comparison fails. */
+const MISSING_VALUE = '\u0000';
+
+/** Compiles `equals`, `contains`, `matches` and `exists`. All given comparisons must pass. Without any, the value must exist. */
+function comparisonOf(options: CheckOptions): Comparison {
+  const { equals, contains, matches, exists } = options;
+  const parts: Comparison[] = [];
+  if (equals !== undefined) {
+    const wanted = compileJsonTemplate(equals);
+    parts.push({ description: `equals ${wanted.source}`, holds: (value, response) => JSON.stringify(value) === response.render(wanted) });
+  }
+  if (contains !== undefined) {
+    const wanted = compileTemplate(contains);
+    const holds = (value: unknown, response: CheckedResponse): boolean =>
+      value !== undefined && jsonText(value).includes(response.render(wanted) ?? MISSING_VALUE);
+    parts.push({ description: `contains ${contains}`, holds });
+  }
+  if (matches !== undefined) {
+    const patternOf = compilePattern(matches);
+    const holds = (value: unknown, response: CheckedResponse): boolean =>
+      value !== undefined && (patternOf(response)?.test(jsonText(value)) ?? false);
+    parts.push({ description: `matches ${matches}`, holds });
+  }
+  if (exists === false) parts.push({ description: 'is absent', holds: (value) => value === undefined });
+  else if (exists === true || parts.length === 0) parts.push({ description: 'exists', holds: (value) => value !== undefined });
+  return {
+    description: parts.map((part) => part.description).join(' and '),
+    holds: (value, response) => parts.every((part) => part.holds(value, response)),
+  };
+}
+
+/**
+ * The returned function yields null if the rendered pattern is not a valid regular expression. A pattern with an
+ * undefined variable does not match.
+ */
+function compilePattern(written: string): (response: CheckedResponse) => RegExp | null {
+  const template = compileTemplate(written);
+  if (template.constant !== undefined) {
+    const pattern = new RegExp(template.constant);
+    return () => pattern;
+  }
+  return (response) => {
+    try {
+      return new RegExp(response.render(template) ?? MISSING_VALUE);
+    } catch {
+      return null;
+    }
+  };
+}
+
+function headerText(response: CheckedResponse, name: string): string | undefined {
+  const value = response.headers()[name];
+  return Array.isArray(value) ? value.join(', ') : value;
+}
+
+export function compileCapture(name: string, options: CaptureOptions): ResponseCapture {
+  const source = typeof options === 'string' ? { json: options } : options;
+  return { name, key: `captured.${name}`, isOptional: source.optional === true, ...extractorOf(source) };
+}
+
+type Extractor = Pick<ResponseCapture, 'description' | 'needsBody' | 'extract'>;
+
+const textOrNothing = (value: unknown): string | undefined => (value === undefined || value === null ? undefined : jsonText(value));
+
+function extractorOf(options: Exclude<CaptureOptions, string>): Extractor {
+  const { json, header, regex, pick, where, value } = options;
+  if (json !== undefined) {
+    if (pick !== undefined || where !== undefined || value !== undefined) return itemOf(json, options);
+    const path = parseJsonPath(json) as JsonPath;
+    return { description: json, needsBody: true, extract: (response) => textOrNothing(getAtJsonPath(response.json(), path)) };
+  }
+  const lower = header?.toLowerCase();
+  const textIn = (response: CheckedResponse): string | undefined => (lower === undefined ? response.text : headerText(response, lower));
+  if (lower !== undefined && regex === undefined) return { description: `header ${header}`, needsBody: false, extract: textIn };
+  if (regex === undefined) return { description: 'the body', needsBody: true, extract: (response) => response.text };
+  // For the first match, the rest of a long page need not be scanned.
+  const isFirst = pick === undefined || pick === 'first';
+  const pattern = new RegExp(regex, isFirst ? '' : 'g');
+  const extract = (response: CheckedResponse): string | undefined => {
+    const text = textIn(response) ?? '';
+    const match = isFirst ? pattern.exec(text) : picked([...text.matchAll(pattern)], pick, response);
+    return match?.[1] ?? match?.[0];
+  };
+  return { description: lower === undefined ? regex : `${regex} in header ${header}`, needsBody: lower === undefined, extract };
+}
+
+/** Captures a value from one item of a JSON array, or from one value of an object. */
+function itemOf(json: string, { where = {}, pick, value = '$' }: Exclude<CaptureOptions, string>): Extractor {
+  const path = parseJsonPath(json) as JsonPath;
+  const wanted = Object.entries(where).map(([at, is]) => ({
+    path: parseJsonPath(at) as JsonPath,
+    is: is === null ? null : compileTemplate(String(is)),
+  }));
+  const kept = parseJsonPath(value) as JsonPath;
+  const extract = (response: CheckedResponse): string | undefined => {
+    const list = getAtJsonPath(response.json(), path);
+    if (typeof list !== 'object' || list === null) return undefined;
+    const texts = wanted.map(({ is }) => (is === null ? null : response.render(is)));
+    const fits = (item: unknown): boolean =>
+      wanted.every(({ path: at }, index) => {
+        const found = getAtJsonPath(item, at) ?? null;
+        return found === null ? texts[index] === null : jsonText(found) === texts[index];
+      });
+    return textOrNothing(getAtJsonPath(picked(Object.values(list).filter(fits), pick, response), kept));
+  };
+  const conditions = Object.entries(where).map(([at, is]) => `${at} is ${is}`);
+  return { description: `${json}${conditions.length === 0 ? '' : ` where ${conditions.join(' and ')}`}`, needsBody: true, extract };
+}
+
+function picked<Item>(items: readonly Item[], pick: 'first' | 'last' | 'random' = 'first', { random }: CheckedResponse): Item | undefined {
+  return pick === 'random' ? items[Math.floor(random() * items.length)] : items.at(pick === 'first' ? 0 : -1);
+}
+
+/** Returns a function that parses the body as JSON on first use. */
+export function lazyJson(text: string): () => unknown {
+  let value: unknown;
+  let isParsed = false;
+  return () => {
+    if (!isParsed) value = parseJson(text);
+    isParsed = true;
+    return value;
+  };
+}

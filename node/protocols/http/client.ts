@@ -1,0 +1,139 @@
+// The HTTP client of one endpoint. It sends a request over the endpoint's connections with its cookies, follows
+// redirects, and returns the final response. It handles one request at a time; for concurrent requests, such as a
+// playlist and a segment, create several clients with the same cookie jar. This is a class so that the thousands of
+// clients in a worker share their methods.
+
+import { assert } from '../../base/assert.ts';
+import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
+import { type CookieJar, withCookies } from './cookies.ts';
+import { type ExchangeOwner, HttpExchange } from './exchange.ts';
+import { redirectedRequest } from './redirect.ts';
+import type { ReadThrottle } from './transport/read-throttle.ts';
+import { traceRequest, traceResponse } from './trace.ts';
+import type { HttpTransport } from './transport/transport.ts';
+import type { HttpRequest, HttpResponse, HttpSendOptions, RequestObserver } from './types.ts';
+
+export interface HttpClientInit {
+  readonly transport: HttpTransport;
+  /** Null if cookies are not stored. */
+  readonly cookies: CookieJar | null;
+  readonly observer: RequestObserver | null;
+  readonly line?: ReadThrottle | null;
+}
+
+export class HttpClient implements ExchangeOwner {
+  readonly #init: HttpClientInit;
+  readonly #connections: EndpointConnections;
+  #exchange: HttpExchange;
+  /** Options of the request in flight, or null if there is none. */
+  #options: HttpSendOptions | null = null;
+  /** The request as given, without the cookies from the jar. */
+  #request: HttpRequest | null = null;
+  #resolve: (answer: HttpResponse) => void = () => {};
+  #leaveByMs = Number.POSITIVE_INFINITY;
+
+  constructor(init: HttpClientInit) {
+    this.#init = init;
+    this.#connections = emptyEndpointConnections(init.line ?? null);
+    this.#exchange = new HttpExchange(init.transport.clock, this);
+  }
+
+  /**
+   * Resolves when the final response is complete or the request has failed. Never rejects because of the target. A
+   * redirected request is due when the redirect response has ended.
+   */
+  send(request: HttpRequest, dueMs: number, options: HttpSendOptions): Promise<HttpResponse> {
+    assert(this.#options === null, 'an HTTP client handles one request at a time');
+    this.#options = options;
+    return new Promise((resolve) => {
+      this.#resolve = resolve;
+      this.#start(request, dueMs, 0, options);
+    });
+  }
+
+  #start(
+    request: HttpRequest,
+    dueMs: number,
+    redirects: number,
+    { timeoutMs, firstByteMsMax, body, expect, memory }: HttpSendOptions,
+  ): void {
+    const { transport, cookies } = this.#init;
+    const { origin } = request;
+    this.#request = request;
+    if (this.#exchange.isAbandoned) this.#exchange = new HttpExchange(transport.clock, this);
+    const exchange = this.#exchange;
+    const timeoutAtMs = dueMs + timeoutMs;
+    const deadlineMs = Math.min(timeoutAtMs, this.#leaveByMs);
+    exchange.isLeaving = deadlineMs < timeoutAtMs;
+    exchange.firstByteDeadlineMs = dueMs + (firstByteMsMax ?? Number.POSITIVE_INFINITY);
+    const options = { nowMs: transport.clock.nowMs(), dueMs, deadlineMs, redirects, body, expect, memory: memory ?? null };
+    if (!transport.isAdmitted(origin)) return exchange.refuse(request, options);
+    transport.sweeper.add(exchange);
+    const headers = cookies === null ? request.headers : withCookies(request.headers, request, cookies, options.nowMs);
+    const dispatcher = transport.connections.dispatcherOf(this.#connections, origin);
+    if (transport.trace !== undefined) {
+      traceRequest(transport.trace, request, headers);
+      // The trace shows every body. One that would only be counted is not subject to the limits of shared memory.
+      if (body !== 'text') Object.assign(options, { body: 'text', memory: null });
+    }
+    exchange.start(dispatcher, request, headers, options);
+  }
+
+  onExchangeEnd(exchange: HttpExchange): void {
+    const { transport, cookies, observer } = this.#init;
+    const { ended, redirects } = exchange;
+    const request = this.#request as HttpRequest;
+    const options = this.#options as HttpSendOptions;
+    transport.sweeper.remove(exchange);
+    if (transport.trace !== undefined) traceResponse(transport.trace, exchange);
+    // Abandon a connection that is still being established. The next request opens a new one.
+    if (exchange.isAbandoned && !exchange.wasSent) transport.connections.discard(this.#connections, request.origin);
+    if (ended === 'answered') cookies?.store(request, exchange.headers, exchange.endMs);
+    const next = ended === 'answered' && options.redirectsMax > 0 ? redirectedRequest(request, exchange) : undefined;
+    const redirection = next === undefined ? 'none' : redirects < options.redirectsMax ? 'followed' : 'too-many';
+    if (ended !== 'refused') observer?.onRequestEnd(exchange, redirection);
+    // Deferred, because the connection may still be processing the bytes that ended this response.
+    if (next !== undefined && redirection === 'followed')
+      return queueMicrotask(() => this.#start(next, exchange.endMs, redirects + 1, options));
+    this.#options = null;
+    this.#resolve(exchange);
+  }
+
+  /**
+   * Sets a deadline for leaving. The request in flight and any later ones end as interrupted at that time, or
+   * immediately if it has passed.
+   */
+  leaveBy(atMs: number): void {
+    this.#leaveByMs = atMs;
+    const exchange = this.#exchange;
+    exchange.isLeaving = true;
+    exchange.deadlineMs = Math.min(exchange.deadlineMs, atMs);
+    if (atMs <= this.#init.transport.clock.nowMs()) exchange.cut('interrupted');
+  }
+
+  /** Progress of the request in flight. */
+  get progress(): Pick<HttpResponse, 'bodyBytes' | 'dispatchedMs' | 'firstByteMs'> {
+    return this.#exchange;
+  }
+
+  /** Aborts the request in flight, which ends as interrupted. */
+  abort(): void {
+    this.#exchange.cut('interrupted');
+  }
+
+  /** Releases the body of the last response. */
+  releaseBody(): void {
+    this.#exchange.releaseBody();
+  }
+
+  /** Injects the fault `cut`: the request in flight fails, and the next one needs a new connection unless connections are shared. */
+  cut(): void {
+    this.#exchange.sever();
+    this.release();
+  }
+
+  /** Closes the endpoint's own connections. */
+  release(): void {
+    this.#init.transport.connections.release(this.#connections);
+  }
+}

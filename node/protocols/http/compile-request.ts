@@ -1,0 +1,160 @@
+// Compiles a request of a scenario, once for all endpoints of a group: its templates, header fields, JSON paths,
+// patterns and metric series. At run time, a request without variables needs no string processing.
+
+import type { AuthOptions, CallOptions } from '../../plan/http-call-schema.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
+import type { StatusRange } from '../../plan/option-schemas.ts';
+import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import { compileBody, compileForm, type FileReader } from './request-body.ts';
+import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
+import { ResponseDescriptions } from './request-error.ts';
+import { authorizationOf, type DigestLogin, digestLoginOf } from './auth.ts';
+import { RecentMaxLatency } from './recent-max-latency.ts';
+import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
+import { splitUrl, withUrlCredentials } from './url.ts';
+
+/** Records the metrics of a request. Each endpoint type has its own metric names. */
+export interface RequestMetrics {
+  /**
+   * Records a finished request, including each redirect. An interrupted request counts as expected if its response was
+   * not yet overdue. `isExpected` is null if the request will be retried, in which case the retry decides.
+   */
+  readonly add: (response: HttpResponse, isExpected: boolean | null) => void;
+  /** Records that a retry was canceled because the endpoint left. */
+  readonly giveUp: () => void;
+  /** Records `count` requests that were never sent. The first was due `firstMs` ago, and the last `lastMs` ago. */
+  readonly unsent?: (count: number, firstMs: number, lastMs: number) => void;
+}
+
+/** Defaults and services that a request gets from the context in which it is defined. */
+export interface RequestDefaults {
+  readonly baseUrl?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Defaults for requests that do not set their own. */
+  readonly auth?: AuthOptions | undefined;
+  readonly retries?: number | undefined;
+  readonly readFile: FileReader;
+  readonly method: string;
+  readonly timeoutMs: number;
+  readonly expect: readonly StatusRange[];
+  /**
+   * Maximum redirects to follow. Each one is a request whose status is checked against `expect`. The default is 0,
+   * because an API that redirects to a login page has not served the request.
+   */
+  readonly redirectsMax?: number;
+  /** Keeps the beginning of expected responses too, for the examples of failed checks and captures. Meant for infrequent requests. */
+  readonly keepsBodyStart: boolean;
+  readonly metricsOf?: (name: string, method: string) => RequestMetrics;
+  /** Receives the check results. Without it, a failed check is only reported as an error. */
+  readonly recorder?: Recorder;
+}
+
+export interface CompiledRequest {
+  readonly name: string;
+  readonly method: string;
+  readonly url: Template;
+  /** Base for resolving a captured relative URL. */
+  readonly baseUrl: Template | undefined;
+  readonly headers: readonly (readonly [string, Template])[];
+  readonly body: Template<RequestBody> | undefined;
+  /** The parsed URL, if it has no variables. */
+  readonly parsedUrl: SplitUrl | undefined;
+  /** Header names and values, alternating, if they have no variables. */
+  readonly fields: readonly string[] | undefined;
+  /** The complete request, if no part of it has variables. */
+  readonly constant: HttpRequest | undefined;
+  readonly sendOptions: HttpSendOptions;
+  readonly expect: readonly StatusRange[];
+  /** Maximum retries after a 429 or 503 response. */
+  readonly retries: number;
+  readonly digest: DigestLogin | null;
+  readonly checks: readonly ResponseCheck[];
+  readonly captures: readonly ResponseCapture[];
+  readonly metrics: RequestMetrics | undefined;
+  /** The longest response time of this request over all endpoints. */
+  readonly longest: RecentMaxLatency;
+  readonly descriptions: ResponseDescriptions;
+}
+
+/** Returns the name of a request in tables and thresholds. */
+export const requestNameOf = ({ name, method, url }: Pick<CallOptions, 'name' | 'method' | 'url'>, defaultMethod = 'GET'): string =>
+  name || `${method ?? defaultMethod} ${url}`;
+
+export function compileRequest(written: CallOptions, defaults: RequestDefaults): CompiledRequest {
+  const method = written.method ?? defaults.method;
+  const name = requestNameOf(written, method);
+  const expect = written.expect ?? defaults.expect;
+  const checks = (written.checks ?? []).map((check) => compileCheck(check, defaults.recorder));
+  const captures = Object.entries(written.save ?? written.captures).map(([captured, where]) => compileCapture(captured, where));
+  const needsBody = [...checks, ...captures].some((each) => each.needsBody);
+  const url = compileUrl(absoluteUrl(defaults.baseUrl, written.url), written.query);
+  const compiled = compileBody(written, defaults.readFile);
+  const body = compiled?.body;
+  const auth = written.auth ?? defaults.auth;
+  const headers = compileHeaders(written, defaults.headers ?? {}, auth, compiled?.contentType);
+  const parsedUrl = url.constant === undefined ? undefined : splitUrl(url.constant);
+  const fields = withUrlCredentials(constantFields(headers), url.constant);
+  const isConstant = parsedUrl !== undefined && fields !== undefined && (body === undefined || body.constant !== undefined);
+  return {
+    name,
+    method,
+    url,
+    baseUrl: written.url.startsWith('${') && defaults.baseUrl !== undefined ? compileTemplate(defaults.baseUrl) : undefined,
+    headers,
+    body,
+    parsedUrl,
+    fields,
+    constant: isConstant ? { ...parsedUrl, method, headers: fields, body: body?.constant } : undefined,
+    sendOptions: {
+      timeoutMs: written.timeout ?? defaults.timeoutMs,
+      redirectsMax: defaults.redirectsMax ?? 0,
+      body: needsBody ? 'text' : defaults.keepsBodyStart ? 'beginning' : 'count',
+      expect,
+    },
+    expect,
+    retries: written.retries ?? defaults.retries ?? 0,
+    digest: auth === undefined ? null : digestLoginOf(auth),
+    checks,
+    captures,
+    metrics: defaults.metricsOf?.(name, method),
+    longest: new RecentMaxLatency(),
+    descriptions: new ResponseDescriptions(),
+  };
+}
+
+/** Returns the absolute URL, with its variables unexpanded. */
+export function absoluteUrl(baseUrl: string | undefined, url: string): string {
+  return url.startsWith('/') && baseUrl !== undefined ? baseUrl.replace(/\/$/, '') + url : url;
+}
+
+function compileUrl(written: string, query: CallOptions['query']): Template {
+  // The fragment is never sent, so it is removed before the query is appended.
+  if (query === undefined) return compileTemplate(written, urlEscape);
+  const parts = [compileTemplate(written.replace(/#.*$/, ''), urlEscape), compileForm(query)];
+  return joinTemplates(parts, ([before = '', behind]) => `${before}${before.includes('?') ? '&' : '?'}${behind}`);
+}
+
+/**
+ * Merges the headers: the request's own override the defaults. Content-Type and Authorization are derived from the body
+ * and `auth` unless a header sets them.
+ */
+function compileHeaders(
+  written: CallOptions,
+  defaults: Readonly<Record<string, string>>,
+  auth: AuthOptions | undefined,
+  contentType: string | undefined,
+): CompiledRequest['headers'] {
+  const fields = new Map<string, Template>([['user-agent', compileTemplate('quilt-swarm')]]);
+  if (contentType !== undefined) fields.set('content-type', compileTemplate(contentType));
+  const authorization = auth === undefined ? undefined : authorizationOf(auth);
+  if (authorization !== undefined) fields.set('authorization', authorization);
+  for (const [name, value] of [...Object.entries(defaults), ...Object.entries(written.headers)])
+    fields.set(name.toLowerCase(), compileTemplate(value));
+  return [...fields];
+}
+
+function constantFields(headers: CompiledRequest['headers']): string[] | undefined {
+  if (headers.some(([, template]) => template.constant === undefined)) return undefined;
+  return headers.flatMap(([name, template]) => [name, template.constant as string]);
+}

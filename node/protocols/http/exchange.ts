@@ -1,0 +1,253 @@
+// One HTTP request and its response. The connection reports its progress to the exchange, which is reused for the
+// endpoint's next request so that a request allocates no closures. An exchange ends exactly once (answered, failed,
+// timed out or interrupted) and records the time of each phase. One sweeper checks the deadlines of a whole group, so
+// there is no timer per request.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Clock } from '../../base/clock.ts';
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { isStatusIn } from '../../plan/option-schemas.ts';
+import { type BodyText, bodyText } from './response-body.ts';
+import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
+import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
+
+/** Maximum body bytes kept. The rest of a longer body is only counted. */
+const BODY_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Sends requests: a single connection or a pool. */
+export interface RequestDispatcher {
+  dispatch(request: HttpRequest, exchange: HttpExchange): unknown;
+}
+
+export interface ExchangeOptions {
+  readonly nowMs: number;
+  readonly dueMs: number;
+  readonly deadlineMs: number;
+  readonly redirects: number;
+  readonly body: HttpSendOptions['body'];
+  readonly expect?: HttpSendOptions['expect'];
+  readonly memory: BodyMemoryBudget | null;
+}
+
+/** Notified once when the exchange ends. */
+export interface ExchangeOwner {
+  onExchangeEnd(exchange: HttpExchange): void;
+}
+
+export interface AbortableTransfer {
+  abort(error: Error): void;
+}
+
+const NO_TEXT: BodyText = { text: '', problem: null };
+const noFields = (): IncomingHttpHeaders => ({});
+const noRequest: HttpRequest = { origin: '', path: '', method: '', headers: [], body: undefined };
+
+/** A class, so that thousands of endpoints share its methods. */
+export class HttpExchange implements HttpResponse {
+  ended: RequestEnd = 'refused';
+  request = noRequest;
+  redirects = 0;
+  status = 0;
+  httpVersion: '1.1' | '2' = '1.1';
+  error: Error | null = null;
+  bodyBytes = 0;
+  leadByte: number | undefined;
+  dueMs = Number.NaN;
+  dispatchedMs = Number.NaN;
+  sentMs = Number.NaN;
+  firstByteMs = Number.NaN;
+  endMs = Number.NaN;
+  /** Checked by the sweeper. When it passes, the exchange times out, or is interrupted if the endpoint is leaving. */
+  deadlineMs = Number.POSITIVE_INFINITY;
+  /** Checked by the sweeper. The exchange times out if the response has not started by then. */
+  firstByteDeadlineMs = Number.POSITIVE_INFINITY;
+  isLeaving = false;
+  /** True after a timeout or interruption. The connection may still report events, so they are ignored and the exchange is not reused. */
+  isAbandoned = false;
+
+  readonly #clock: Clock;
+  readonly #owner: ExchangeOwner;
+  /** True during start(). A request that is sent synchronously uses the dispatch time as its send time. */
+  #isDispatching = false;
+  #carrier: AbortableTransfer | null = null;
+  #fields: () => IncomingHttpHeaders = noFields;
+  #chunks: Buffer[] = [];
+  /** The decoded body, cached on first use. */
+  #text: BodyText | null = null;
+  #body: HttpSendOptions['body'] = 'count';
+  #expect: HttpSendOptions['expect'];
+  #memory: BodyMemoryBudget | null = null;
+  /** Bytes of the shared memory budget that the chunks use. */
+  #bytesKept = 0;
+  #isOpen = false;
+
+  constructor(clock: Clock, owner: ExchangeOwner) {
+    this.#clock = clock;
+    this.#owner = owner;
+  }
+
+  /**
+   * `headers` are the final headers, including cookies. Reading the clock costs one percent of a request, so
+   * simultaneous events share one reading.
+   */
+  start(dispatcher: RequestDispatcher, request: HttpRequest, headers: readonly string[], options: ExchangeOptions): void {
+    this.#begin(request, options);
+    this.#isOpen = true;
+    this.#isDispatching = true;
+    try {
+      dispatcher.dispatch(headers === request.headers ? request : { ...request, headers }, this);
+    } catch (error) {
+      this.error = error as Error;
+      this.#end('failed', options.nowMs);
+    }
+    this.#isDispatching = false;
+  }
+
+  /** Ends the exchange without sending, because the target is not allowed. */
+  refuse(request: HttpRequest, options: ExchangeOptions): void {
+    this.#begin(request, options);
+    this.#isOpen = true;
+    this.#end('refused', options.nowMs);
+  }
+
+  #begin(request: HttpRequest, { nowMs, dueMs, deadlineMs, redirects, body, expect, memory }: ExchangeOptions): void {
+    this.releaseBody();
+    this.#memory = memory;
+    this.request = request;
+    this.redirects = redirects;
+    this.status = 0;
+    this.httpVersion = '1.1';
+    this.error = null;
+    this.bodyBytes = 0;
+    this.leadByte = undefined;
+    this.dueMs = dueMs;
+    this.dispatchedMs = nowMs;
+    this.sentMs = Number.NaN;
+    this.firstByteMs = Number.NaN;
+    this.endMs = Number.NaN;
+    this.deadlineMs = deadlineMs;
+    this.#body = body;
+    this.#expect = expect;
+    this.#carrier = null;
+    this.#fields = noFields;
+  }
+
+  /** Response headers, parsed on first use. */
+  get headers(): IncomingHttpHeaders {
+    return this.#fields();
+  }
+
+  text(): string {
+    return this.#read().text;
+  }
+
+  content(): Uint8Array {
+    return this.#chunks.length === 1 ? (this.#chunks[0] as Buffer) : Buffer.concat(this.#chunks);
+  }
+
+  get bodyProblem(): string | null {
+    if (this.#body === 'text' && this.bodyBytes > BODY_BYTES_MAX) return `it exceeds the limit of ${BODY_BYTES_MAX >> 20} MiB`;
+    return this.#read().problem;
+  }
+
+  #read(): BodyText {
+    if (this.#chunks.length === 0) return NO_TEXT;
+    const [first] = this.#chunks;
+    this.#text ??= bodyText(this.#chunks.length === 1 && first !== undefined ? first : Buffer.concat(this.#chunks), this.headers);
+    return this.#text;
+  }
+
+  /** Releases the body, because an endpoint's think time can last minutes. */
+  releaseBody(): void {
+    if (this.#memory !== null) this.#memory.bytes -= this.#bytesKept;
+    this.#bytesKept = 0;
+    if (this.#chunks.length > 0) this.#chunks = [];
+    this.#text = null;
+  }
+
+  /** Whether the request was written to a connection. */
+  get wasSent(): boolean {
+    return !Number.isNaN(this.sentMs);
+  }
+
+  /** Ends the exchange from the client side. It cannot be reused, so the endpoint creates a new one. */
+  cut(ended: 'timeout' | 'interrupted'): void {
+    if (!this.#isOpen) return;
+    this.isAbandoned = true;
+    const carrier = this.#carrier;
+    this.#end(ended, this.#clock.nowMs());
+    carrier?.abort(new Error(ended));
+  }
+
+  /** Injects the fault `cut`: the exchange fails as if its connection had broken. */
+  sever(): void {
+    if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
+  }
+
+  /** Records that the request is being sent. `carrier` can abort it. */
+  sent(carrier: AbortableTransfer): void {
+    if (!this.#isOpen) return carrier.abort(new Error('aborted before it was sent'));
+    this.#carrier = carrier;
+    this.sentMs = this.#isDispatching ? this.dispatchedMs : this.#clock.nowMs();
+  }
+  begin(status: number, fields: () => IncomingHttpHeaders, atMs = this.#clock.nowMs()): void {
+    if (this.isAbandoned) return;
+    this.status = status;
+    this.#fields = fields;
+    this.firstByteMs = atMs;
+    if (this.#body === 'count' && (this.#expect === undefined ? status >= 400 : !isStatusIn(status, this.#expect)))
+      this.#body = 'beginning';
+  }
+  take(bytes: Buffer): void {
+    if (this.isAbandoned) return;
+    this.leadByte ??= bytes[0];
+    this.bodyBytes += bytes.length;
+    if (this.#body === 'count') return;
+    const room = (this.#body === 'text' ? BODY_BYTES_MAX : EXCERPT_SOURCE_BYTES) - (this.bodyBytes - bytes.length);
+    // Copy the bytes, because the connection owns the buffer.
+    if (room <= 0) return;
+    const kept = Math.min(room, bytes.length);
+    if (this.#memory !== null && !this.#takeMemory(this.#memory, kept)) return;
+    this.#chunks.push(Buffer.from(bytes.subarray(0, kept)));
+  }
+
+  #takeMemory(memory: BodyMemoryBudget, bytes: number): boolean {
+    const { bytesMax, bodyBytesMax } = memory;
+    if (this.#bytesKept + bytes > bodyBytesMax)
+      return this.#abort('UND_ERR_RES_EXCEEDED_MAX_SIZE', `a body of more than ${bodyBytesMax >> 20} MiB`);
+    if (memory.bytes + bytes > bytesMax)
+      return this.#abort('QUILT_MEMORY', `concurrent downloads already use the limit of ${bytesMax >> 20} MiB for response bodies`);
+    memory.bytes += bytes;
+    this.#bytesKept += bytes;
+    return true;
+  }
+
+  /** Fails the exchange and aborts the transfer. The error code determines which side is at fault. */
+  #abort(code: string, message: string): false {
+    const carrier = this.#carrier;
+    this.isAbandoned = true;
+    this.error = Object.assign(new Error(message), { code });
+    this.#end('failed', this.#clock.nowMs());
+    this.releaseBody();
+    carrier?.abort(this.error);
+    return false;
+  }
+
+  end(atMs = this.#clock.nowMs()): void {
+    if (!this.isAbandoned) this.#end('answered', atMs);
+  }
+  fail(error: Error): void {
+    if (this.isAbandoned) return;
+    this.error = error;
+    this.#end('failed', this.#clock.nowMs());
+  }
+
+  #end(ended: RequestEnd, atMs: number): void {
+    if (!this.#isOpen) return;
+    this.#isOpen = false;
+    this.#carrier = null;
+    this.ended = ended;
+    this.endMs = atMs;
+    this.#owner.onExchangeEnd(this);
+  }
+}

@@ -1,0 +1,283 @@
+// Executes the requests of a scenario for one endpoint. It renders and sends each request, records its metrics, runs
+// the checks, and stores the captures for later requests. Target failures are reported to the endpoint's context and
+// returned as an outcome, never thrown.
+
+import type { ReportError } from '../../base/error-fields.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
+import type { Rng } from '../../base/rng.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
+import { isStatusIn } from '../../plan/option-schemas.ts';
+import type { TemplateValues } from '../../plan/template.ts';
+import type { CompiledRequest } from './compile-request.ts';
+import { type CheckedResponse, lazyJson } from './checks.ts';
+import { HttpClient } from './client.ts';
+import { requestErrorOf } from './request-error.ts';
+import type { CookieJar } from './cookies.ts';
+import { cookieSecrets } from './excerpt.ts';
+import { DigestAuthenticator } from './auth.ts';
+import { renderRequest } from './render.ts';
+import { retryAfterMs } from './retry-after.ts';
+import type { HttpTransport } from './transport/transport.ts';
+import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';
+
+/** The part of an endpoint's context that is needed to make requests. */
+export interface HttpSessionContext {
+  /** Template values other than captures. */
+  readonly values: TemplateValues;
+  /** Reports an error of the target. */
+  readonly fail: ReportError;
+  /** Reports an error of the generator. */
+  readonly reportGeneratorError: (cause: string, example: string) => void;
+  /** Aborts when the endpoint is asked to leave, which cancels any wait for a retry. */
+  readonly signal: AbortSignal;
+  readonly rng: Pick<Rng, 'float'>;
+}
+
+/** `no-answer`: no usable response. `left`: the endpoint is leaving. */
+export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
+
+/** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
+const RETRY_MS_FIRST = 1000;
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
+/** Minimum time before a pending request counts as overdue, however fast the others were. */
+const OVERDUE_MS_MIN = 5000;
+const BEFORE_HINT_LENGTH_MAX = 150;
+
+export class HttpSession implements RequestObserver {
+  /** Time at which the last request ended, whatever its outcome. */
+  lastEndMs = 0;
+  readonly #transport: HttpTransport;
+  readonly #context: HttpSessionContext;
+  readonly #cookies: CookieJar | null;
+  readonly #client: HttpClient;
+  /** The request in progress. */
+  #call: CompiledRequest | null = null;
+  /** Start of the wait for the pending response, or NaN if none is pending. */
+  #sinceMs = Number.NaN;
+  #isExpected = false;
+  /** Time at which the request must be retried, or null if it is finished. */
+  #retryAtMs: number | null = null;
+  #retries = 0;
+  #isChallenged = false;
+  /** Null until a server sends a Digest challenge. */
+  #digests: DigestAuthenticator | null = null;
+  /** Retry-After of the last 429 or 503 response to this request, or 0 if there was none. */
+  retryAfterMs = 0;
+  #captured: Record<string, string> = {};
+  /** The captures that resetIteration() keeps, or null if it keeps nothing. */
+  #persistentCaptures: TemplateValues | null = null;
+
+  constructor(transport: HttpTransport, context: HttpSessionContext, cookies: CookieJar | null) {
+    this.#transport = transport;
+    this.#context = context;
+    this.#cookies = cookies;
+    this.#client = new HttpClient({ transport, cookies, observer: this });
+  }
+
+  /** The captured values, keyed by their template names (captured.NAME). */
+  get captured(): TemplateValues {
+    return this.#captured;
+  }
+
+  /** Makes the current captures and all cookies, including future ones, persist across iterations. */
+  persistState(): void {
+    this.#persistentCaptures = { ...this.#captured };
+  }
+
+  /**
+   * Starts a new iteration. Without persistState(), all captures and cookies are cleared. With it, only later captures
+   * are dropped, and a persistent name that was captured again, such as a refreshed token, keeps its new value.
+   */
+  resetIteration(): void {
+    const persistent = this.#persistentCaptures;
+    const latest = this.#captured;
+    this.#captured = {};
+    if (persistent === null) return this.#cookies?.clear();
+    for (const name of Object.keys(persistent)) this.#captured[name] = latest[name] ?? (persistent[name] as string);
+  }
+
+  /** Returns true if the pending request has waited much longer than any recent response took. */
+  isOverdue(nowMs: number): boolean {
+    return nowMs - this.#sinceMs > (this.#call?.longest.overdueAfterMs(OVERDUE_MS_MIN) ?? OVERDUE_MS_MIN);
+  }
+
+  /** Sets the deadline for leaving. See HttpClient.leaveBy. */
+  leaveBy(atMs: number): void {
+    this.#client.leaveBy(atMs);
+  }
+
+  cut(): void {
+    this.#client.cut();
+  }
+
+  release(): void {
+    this.#client.release();
+  }
+
+  /** Performs one request, including its redirects and retries. */
+  async perform(call: CompiledRequest, dueMs: number): Promise<RequestOutcome> {
+    const request = renderRequest(call, this.#context.values, this.#captured);
+    if (typeof request === 'string') {
+      this.lastEndMs = this.#transport.clock.nowMs();
+      this.#context.reportGeneratorError('cannot-render', request);
+      return 'no-answer';
+    }
+    this.#call = call;
+    this.retryAfterMs = 0;
+    this.#retries = 0;
+    this.#isChallenged = false;
+    let response = await this.#send(request, dueMs, call);
+    for (let retryAtMs = this.#retryAtMs; retryAtMs !== null; retryAtMs = this.#retryAtMs) {
+      const { clock } = this.#transport;
+      if (retryAtMs > response.endMs && (await clock.until(retryAtMs, this.#context.signal)) === 'aborted') {
+        call.metrics?.giveUp();
+        this.#reportFailure(call, response);
+        return 'left';
+      }
+      response = await this.#send(response.request, retryAtMs, call);
+    }
+    this.lastEndMs = response.endMs;
+    this.#sinceMs = Number.NaN;
+    switch (response.ended) {
+      case 'answered':
+        return this.#evaluate(call, response);
+      case 'interrupted':
+        return 'left';
+      case 'refused':
+        this.#reportDisallowedTarget(call, response);
+        return 'no-answer';
+      default:
+        return 'no-answer';
+    }
+  }
+
+  #send(request: HttpRequest, dueMs: number, { digest, sendOptions }: CompiledRequest): Promise<HttpResponse> {
+    this.#retryAtMs = null;
+    // A request that is behind schedule is sent when the previous one ends.
+    this.#sinceMs = Math.max(dueMs, this.lastEndMs);
+    return this.#client.send(digest === null ? request : (this.#digests?.authorize(request) ?? request), dueMs, sendOptions);
+  }
+
+  #evaluate(call: CompiledRequest, response: HttpResponse): RequestOutcome {
+    const hasAllCaptures = this.#runChecksAndCaptures(call, response);
+    if (call.sendOptions.body !== 'count' || !this.#isExpected) this.#client.releaseBody();
+    return hasAllCaptures && this.#isExpected ? 'ok' : 'failed';
+  }
+
+  onRequestEnd(response: HttpResponse, redirection: Redirection): void {
+    const call = this.#call;
+    if (call === null) return;
+    const { ended, status } = response;
+    this.#sinceMs = redirection === 'followed' ? response.endMs : Number.NaN;
+    this.#retryAtMs = ended === 'answered' && redirection === 'none' && status >= 400 ? this.#nextRetryMs(call, response) : null;
+    // Time spent waiting to be dispatched is not part of the server's response time.
+    const waitedMs = response.endMs - response.dispatchedMs;
+    if (ended === 'answered') call.longest.record(waitedMs, response.endMs);
+    this.#isExpected =
+      ended === 'interrupted'
+        ? waitedMs <= call.longest.overdueAfterMs()
+        : this.#retryAtMs !== null || (ended === 'answered' && redirection !== 'too-many' && isStatusIn(status, call.expect));
+    call.metrics?.add(response, this.#retryAtMs === null ? this.#isExpected : null);
+    if (redirection === 'too-many') {
+      const example = `${call.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
+      this.#context.fail('redirect-limit', example);
+    } else if (!this.#isExpected) this.#reportFailure(call, response);
+  }
+
+  /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */
+  #nextRetryMs({ digest, retries }: CompiledRequest, response: HttpResponse): number | null {
+    const { status, endMs } = response;
+    const isBusy = RETRYABLE_STATUSES.has(status);
+    if (isBusy) this.retryAfterMs = retryAfterMs(response.headers);
+    const { signal, values, rng } = this.#context;
+    if (signal.aborted) return null;
+    if (status === 401 && digest !== null) {
+      this.#digests ??= new DigestAuthenticator();
+      const cnonce = Math.floor(rng.float() * 2 ** 48).toString(16);
+      const isSecond = this.#isChallenged;
+      this.#isChallenged = true;
+      return this.#digests.handleChallenge(digest, response, isSecond, values, this.#captured, cnonce) ? endMs : null;
+    }
+    if (!isBusy || this.#retries >= retries) return null;
+    const waitMs = exponentialBackoffMs(RETRY_MS_FIRST, this.#retries++);
+    return endMs + (this.retryAfterMs || waitMs);
+  }
+
+  #reportFailure(call: CompiledRequest, response: HttpResponse): void {
+    const { side, cause, example, fields } = requestErrorOf(call.name, response, () => this.#describe(call, response));
+    const { fail, reportGeneratorError } = this.#context;
+    const hint = response.ended === 'answered' ? this.#hint(response) : '';
+    // A long body must not push the hint beyond the length that a report keeps.
+    if (side === 'target') fail(cause, hint === '' ? example : example.slice(0, BEFORE_HINT_LENGTH_MAX) + hint, fields);
+    else reportGeneratorError(cause, example);
+  }
+
+  /** The status and the start of the body, without this endpoint's cookies and secret variables. */
+  #describe({ descriptions, digest }: CompiledRequest, response: HttpResponse): string {
+    return descriptions.of(response, () => {
+      const { values } = this.#context;
+      const password = digest?.password.render(values, this.#captured) ?? '';
+      return [...cookieSecrets(this.#cookies, response), ...secretValuesOf({ ...values, ...this.#captured, password })];
+    });
+  }
+
+  /** Hints at the most common cause of a 401 or 403 after a form login. */
+  #hint({ status, request }: HttpResponse): string {
+    const isUnknown = (status === 401 || status === 403) && this.#cookies === null && !request.headers.includes('authorization');
+    return isUnknown ? ' (cookies are not kept: `cookies: true`)' : '';
+  }
+
+  #reportDisallowedTarget({ name }: CompiledRequest, { request, redirects }: HttpResponse): void {
+    const example = `${name}: ${request.origin} is not among the run's targets`;
+    if (redirects > 0) this.#context.fail('redirect-refused', example);
+    else this.#context.reportGeneratorError('target-refused', example);
+  }
+
+  /**
+   * Runs the checks and captures on a response. Returns false if a required capture found nothing, because later
+   * requests would lack its value.
+   */
+  #runChecksAndCaptures(call: CompiledRequest, response: HttpResponse): boolean {
+    const { name, checks, captures, sendOptions } = call;
+    if (checks.length === 0 && captures.length === 0) return true;
+    const { status, endMs, dueMs } = response;
+    const isRead = sendOptions.body === 'text';
+    const text = isRead ? response.text() : '';
+    const problem = isRead ? response.bodyProblem : null;
+    const checked: CheckedResponse = {
+      status,
+      headers: () => response.headers,
+      text,
+      json: lazyJson(text),
+      durationMs: endMs - dueMs,
+      random: this.#context.rng.float,
+      render: (template) => template.constant ?? template.render(this.#context.values, this.#captured),
+    };
+    for (const check of checks) {
+      const holds = check.passes(checked);
+      check.series?.add(holds);
+      this.#transport.trace?.({ kind: 'check', name: check.name, passed: holds, source: check.source, found: check.find(checked) ?? null });
+      if (!holds && !(check.needsBody && problem !== null))
+        this.#context.fail(`check-failed:${check.name}`, `${name} ${this.#describe(call, response)}`, { request: name });
+    }
+    // The body could not be decoded, so failed body checks would be misleading.
+    if (problem !== null) this.#context.fail('body-unreadable', `${name}: the response body cannot be checked: ${problem}`);
+    let foundAll = true;
+    for (const capture of captures) {
+      const value = capture.extract(checked);
+      this.#transport.trace?.({ kind: 'capture', name: capture.name, source: capture.description, found: value ?? null });
+      if (value === undefined) {
+        delete this.#captured[capture.key];
+        if (capture.isOptional && problem === null) continue;
+        foundAll = false;
+        // After an unexpected status or an unreadable body, a missing value is not a separate error.
+        if (problem !== null || !this.#isExpected) continue;
+        const example = `${name}: no value at ${capture.description} for '${capture.name}'; the request ${this.#describe(call, response)}`;
+        this.#context.fail(`capture-failed:${capture.name}`, example, { request: name });
+      } else {
+        this.#captured[capture.key] = value;
+      }
+    }
+    return foundAll;
+  }
+}

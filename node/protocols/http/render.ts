@@ -1,0 +1,43 @@
+// Renders a compiled request with an endpoint's values, as a pure function. A request without variables was already
+// rendered before the run.
+
+import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
+import type { CompiledRequest } from './compile-request.ts';
+import type { HttpRequest, SplitUrl } from './types.ts';
+import { resolveLocation, splitUrl, withUrlCredentials } from './url.ts';
+
+/** Returns the request, or an error message if a variable has no value or the URL is invalid. */
+export function renderRequest(call: CompiledRequest, values: TemplateValues, captured: TemplateValues): HttpRequest | string {
+  if (call.constant !== undefined) return call.constant;
+  const url = call.parsedUrl === undefined ? call.url.render(values, captured) : undefined;
+  const parsedUrl =
+    call.parsedUrl ?? (url === undefined ? undefined : (splitUrl(url) ?? linkFrom(call.baseUrl?.render(values, captured), url)));
+  const body = call.body?.render(values, captured);
+  const headers = withUrlCredentials(call.fields ?? renderFields(call.headers, values, captured), url);
+  if (parsedUrl === undefined || headers === undefined || (call.body !== undefined && body === undefined)) {
+    const missing = [...new Set(templatesOf(call).flatMap((template) => missingNames(template, values, captured)))];
+    return missing.length > 0 ? `${call.name}: no value for ${missing.join(', ')}` : `${call.name}: not an http(s) URL: ${url}`;
+  }
+  return { ...parsedUrl, method: call.method, headers, body };
+}
+
+/** Resolves a relative link from a response, such as `/items?page=2`. */
+function linkFrom(baseUrl: string | undefined, link: string): SplitUrl | undefined {
+  const base = baseUrl === undefined ? undefined : splitUrl(baseUrl);
+  return base === undefined ? undefined : resolveLocation(base, link);
+}
+
+function templatesOf({ url, headers, body }: CompiledRequest): Pick<Template, 'names'>[] {
+  return [url, ...headers.map(([, template]) => template), ...(body === undefined ? [] : [body])];
+}
+
+/** Renders header templates to alternating names and values. Returns undefined if a variable has no value. */
+export function renderFields(headers: CompiledRequest['headers'], values: TemplateValues, captured: TemplateValues): string[] | undefined {
+  const fields: string[] = [];
+  for (const [name, template] of headers) {
+    const value = template.render(values, captured);
+    if (value === undefined) return undefined;
+    fields.push(name, value);
+  }
+  return fields;
+}

@@ -1,0 +1,62 @@
+// Classifies a failed HTTP request for error counting: the side at fault, a short cause, a readable example, and the
+// fields from which a report chooses its diagnosis.
+
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { type NetworkCause, networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { bodySuffix, secretsSent } from './excerpt.ts';
+import type { HttpResponse } from './types.ts';
+
+export interface RequestError extends NetworkCause {
+  readonly example: string;
+  readonly fields: ErrorFields;
+}
+
+export function requestFields(name: string, { request, sentMs }: HttpResponse): ErrorFields & { readonly address: string } {
+  const { origin } = request;
+  return { stage: Number.isNaN(sentMs) ? 'connect' : 'response', address: origin.slice(origin.indexOf('//') + 2), request: name };
+}
+
+/** `describe` is called only for a request that got a response. */
+export function requestErrorOf(
+  name: string,
+  response: HttpResponse,
+  describe: (response: HttpResponse) => string = describeResponse,
+): RequestError {
+  const { ended, status, endMs, dueMs } = response;
+  const fields = requestFields(name, response);
+  if (ended === 'answered') return { side: 'target', cause: `status-${status}`, example: `${name} ${describe(response)}`, fields };
+  const where = `${name} at ${fields.address}`;
+  const missing = fields.stage === 'connect' ? 'no connection' : status === 0 ? 'no response' : 'the response did not end';
+  const waited = `${Math.round(endMs - dueMs)} ms`;
+  if (ended === 'interrupted')
+    return { side: 'target', cause: UNANSWERED, example: `${where}: ${missing} in ${waited}, then the endpoint stopped`, fields };
+  if (ended === 'timeout') return { side: 'target', cause: 'timeout', example: `${where}: ${missing} within ${waited}`, fields };
+  const error = response.error ?? {};
+  const example = `${where}: ${networkDetail(error, fields.address)}`;
+  return { ...networkCause(error), example, fields: { ...fields, ...networkFields(error) } };
+}
+
+/** Returns text such as `returned 404: {"error":...`. `otherSecrets` are masked in addition to those that the request itself carries. */
+export function describeResponse(response: HttpResponse, otherSecrets: () => readonly string[] = () => []): string {
+  const secrets = (): string[] => [...secretsSent(response.request), ...otherSecrets()];
+  return `returned ${response.status}${response.bodyBytes === 0 ? '' : bodySuffix(response.content(), response.headers, secrets)}`;
+}
+
+/** The number of responses per request, status and second that are described; a window keeps only one example. */
+const DESCRIBED_PER_SECOND = 5;
+
+/** Reuses the latest description when a request fails at a high rate, because decoding and masking cost as much as a request. */
+export class ResponseDescriptions {
+  readonly #byStatus = new Map<number, { readonly sinceMs: number; count: number; text: string }>();
+
+  of(response: HttpResponse, otherSecrets: () => readonly string[]): string {
+    let latest = this.#byStatus.get(response.status);
+    if (latest === undefined || response.endMs - latest.sinceMs >= 1000) {
+      latest = { sinceMs: response.endMs, count: 0, text: '' };
+      this.#byStatus.set(response.status, latest);
+    }
+    if (latest.count++ < DESCRIBED_PER_SECOND) latest.text = describeResponse(response, otherSecrets);
+    return latest.text;
+  }
+}

@@ -1,0 +1,31 @@
+// Compiles the `before` and `after` requests of an endpoint, once per group, with one duration series per request name.
+
+import type { z } from 'zod';
+import type { hookCallSchema } from '../../plan/http-call-schema.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import type { FileReader } from './request-body.ts';
+import { compileRequest, type RequestMetrics } from './compile-request.ts';
+import type { RequestStep } from './request-steps.ts';
+
+export type SetupRequestOptions = z.output<typeof hookCallSchema>;
+
+/** `metric` is a trend of the endpoint type that has the tag `name`. */
+export function compileSetupRequests(
+  requests: readonly SetupRequestOptions[],
+  recorder: Recorder,
+  metric: string,
+  readFile: FileReader,
+): RequestStep[] {
+  return requests.map((written) => {
+    const { method, timeout: timeoutMs, expect, think, repeat = 1 } = written;
+    const metricsOf = (name: string): RequestMetrics => {
+      const duration = recorder.trend(metric, { name });
+      return { add: ({ ended, dueMs, endMs }) => void (ended !== 'interrupted' && duration.record(endMs - dueMs)), giveUp() {} };
+    };
+    return {
+      call: compileRequest(written, { method, timeoutMs, expect, keepsBodyStart: true, metricsOf, recorder, readFile }),
+      think,
+      repeat,
+    };
+  });
+}

@@ -1,0 +1,39 @@
+// Reads socket data into one buffer that all sockets of the process share, because allocating a buffer per read is the
+// main cost of reading (tools/bench/web/hls-density.ts). The bytes are valid only until the listener returns.
+
+import type { OnReadOpts, Socket } from 'node:net';
+
+/** Filled by one socket at a time. */
+const shared = Buffer.allocUnsafe(64 * 1024);
+
+export class SocketReader {
+  readonly #buffer: Buffer;
+  #isUsed = false;
+  #listener: ((bytes: Buffer) => void) | null = null;
+  /** Data that arrived before a listener was attached. */
+  #early: Buffer[] = [];
+
+  /** `bytesMax` is the maximum size of one read. */
+  constructor(bytesMax = shared.length) {
+    this.#buffer = shared.subarray(0, bytesMax);
+  }
+
+  /** Returns the `onread` option for a socket that is about to be created. */
+  options(): OnReadOpts {
+    this.#isUsed = true;
+    const callback = (length: number): true => {
+      const bytes = shared.subarray(0, length);
+      if (this.#listener === null) this.#early.push(Buffer.from(bytes));
+      else this.#listener(bytes);
+      return true;
+    };
+    return { buffer: this.#buffer, callback };
+  }
+
+  /** A socket that was created without these options delivers ordinary 'data' events instead. */
+  listen(socket: Socket, listener: (bytes: Buffer) => void): void {
+    if (!this.#isUsed) return void socket.on('data', listener);
+    this.#listener = listener;
+    for (const bytes of this.#early.splice(0)) listener(bytes);
+  }
+}

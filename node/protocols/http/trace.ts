@@ -1,0 +1,58 @@
+// Converts HTTP requests and responses into trace events. The WebSocket clients use it for their handshake.
+
+import { type IncomingHttpHeaders, STATUS_CODES } from 'node:http';
+import type { Trace, TraceHeader } from '../../base/trace.ts';
+import type { HttpExchange } from './exchange.ts';
+import type { HttpRequest } from './types.ts';
+
+/** `fields` holds alternating names and values. */
+export const requestHeaders = (fields: readonly string[]): TraceHeader[] =>
+  fields.flatMap((name, index) => (index % 2 === 0 ? [[name, fields[index + 1] ?? ''] as const] : []));
+
+export const responseHeaders = (headers: IncomingHttpHeaders): TraceHeader[] =>
+  Object.entries(headers).flatMap(([name, values = []]) => [values].flat().map((value) => [name, value] as const));
+
+export const statusLine = (version: string, status: number): string => `HTTP/${version} ${status} ${STATUS_CODES[status] ?? ''}`.trimEnd();
+
+/** `fields` are the headers as they are sent, with cookies. */
+export function traceRequest(trace: Trace, { method, origin, path, body }: HttpRequest, fields: readonly string[]): void {
+  trace({
+    kind: 'message',
+    protocol: 'http',
+    direction: 'sent',
+    summary: `${method} ${origin}${path}`,
+    headers: requestHeaders(fields),
+    body: Array.isArray(body) ? Buffer.concat(body) : (body as string | Buffer | undefined),
+  });
+}
+
+/** Other bodies are reported as bytes, because decoding would corrupt binary data. */
+const isEncoded = (headers: IncomingHttpHeaders): boolean =>
+  headers['content-encoding'] !== undefined || /charset=/i.test(headers['content-type'] ?? '');
+
+/** Traces the part of the response that arrived, and then the reason if it is incomplete. */
+export function traceResponse(trace: Trace, exchange: HttpExchange): void {
+  const { ended, status, request, dispatchedMs, sentMs, firstByteMs, endMs } = exchange;
+  const state = (text: string): void => trace({ kind: 'state', protocol: 'http', text });
+  const target = `${request.method} ${request.origin}${request.path}`;
+  if (ended === 'refused') return state(`${target} was not sent: its host is not one of the scenario's targets`);
+  if (status !== 0) {
+    const problem = exchange.bodyProblem;
+    trace({
+      kind: 'message',
+      protocol: 'http',
+      direction: 'received',
+      summary: statusLine(exchange.httpVersion, status),
+      peer: `${request.origin}${request.path}`,
+      headers: responseHeaders(exchange.headers),
+      body: isEncoded(exchange.headers) && problem === null ? exchange.text() : exchange.content(),
+      bodyBytes: exchange.bodyBytes,
+      timingsMs: { connecting: sentMs - dispatchedMs, waiting: firstByteMs - sentMs, total: endMs - dispatchedMs },
+    });
+    if (problem !== null && ended === 'answered') state(`the body could not be decoded: ${problem}`);
+  }
+  if (ended === 'answered') return;
+  const missing = status !== 0 ? 'incomplete response' : exchange.wasSent ? 'no response' : 'no connection';
+  const reason = ended === 'failed' ? (exchange.error?.message ?? ended) : ended === 'timeout' ? 'timed out' : 'canceled';
+  state(`${target}: ${missing} after ${Math.round(endMs - dispatchedMs)} ms (${reason})`);
+}

@@ -1,0 +1,140 @@
+// Assigns requests to connections. With `per-endpoint`, each client has one connection per origin, like a browser tab.
+// With `shared`, all endpoints of a group in this worker use one pool per origin.
+
+import type { Socket } from 'node:net';
+import type { RequestDispatcher } from '../exchange.ts';
+import { Http2Dispatcher } from './http2-dispatcher.ts';
+import type { SocketReader } from '../socket-reader.ts';
+import type { ReadThrottle } from './read-throttle.ts';
+import type { HttpSockets } from './sockets.ts';
+import { Http1Client } from './http1-client.ts';
+import { Http1Pool } from './http1-pool.ts';
+
+export interface HttpConnectionsOptions {
+  readonly connections: 'per-endpoint' | 'shared';
+  /** Maximum size of a shared pool, per origin. */
+  readonly connectionsMax: number;
+  readonly keepAlive: boolean;
+}
+
+export interface HttpConnections {
+  /** Returns an endpoint's dispatcher for an origin. `own` holds that endpoint's connections. */
+  readonly dispatcherOf: (own: EndpointConnections, origin: string) => RequestDispatcher;
+  /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
+  readonly discard: (own: EndpointConnections, origin: string) => void;
+  readonly release: (own: EndpointConnections) => void;
+  readonly close: () => Promise<void>;
+}
+
+interface Connection extends RequestDispatcher {
+  destroy(): unknown;
+}
+
+interface AdoptsSocket {
+  /** Adopts an established connection that has not been used yet. */
+  take(socket: Socket, reading: SocketReader): void;
+}
+
+/** The connections of one endpoint, by origin. They are created on first use, because many endpoints are idle. */
+export interface EndpointConnections {
+  /** The endpoint's bandwidth limit, or null if it has none. */
+  readonly line: ReadThrottle | null;
+  origin: string;
+  client: Connection | null;
+  others: Map<string, Connection> | null;
+}
+
+export const emptyEndpointConnections = (line: ReadThrottle | null): EndpointConnections => ({
+  line,
+  origin: '',
+  client: null,
+  others: null,
+});
+
+export function createHttpConnections(options: HttpConnectionsOptions, sockets: HttpSockets, nowMs: () => number): HttpConnections {
+  const { keepAlive } = options;
+  const clients = new Set<Connection>();
+  const drop = (client: Connection | null | undefined): void => {
+    if (client === null || client === undefined) return;
+    clients.delete(client);
+    void client.destroy();
+  };
+  /** Offers HTTP/2 where it is enabled. One multiplexed connection then replaces several HTTP/1.1 connections. */
+  const withHttp2 = (origin: string, connectionsMax: number, create: (origin: string) => Connection & AdoptsSocket): Connection => {
+    const { http2 } = sockets.link;
+    const isOffered = http2 === 'prior-knowledge' || (http2 && origin.startsWith('https:'));
+    if (!isOffered || !keepAlive) return create(origin);
+    const fallBack = (socket: Socket, reading: SocketReader): Connection => {
+      const client = create(origin);
+      client.take(socket, reading);
+      return client;
+    };
+    return new Http2Dispatcher({ origin, sockets, nowMs, connectionsMax, fallBack });
+  };
+  const createClient = (origin: string, line: ReadThrottle | null): Connection => {
+    const create = (): Http1Client => new Http1Client({ origin, sockets, nowMs, keepAlive, line });
+    const client = line === null ? withHttp2(origin, 1, create) : create();
+    clients.add(client);
+    return client;
+  };
+  const perEndpoint: HttpConnections = {
+    dispatcherOf: (own, origin) => clientOf(own, origin, createClient),
+    discard(own, origin) {
+      if (own.origin === origin) {
+        drop(own.client);
+        own.client = null;
+      } else {
+        drop(own.others?.get(origin));
+        own.others?.delete(origin);
+      }
+    },
+    release(own) {
+      drop(own.client);
+      own.client = null;
+      for (const client of own.others?.values() ?? []) drop(client);
+      own.others = null;
+    },
+    close: () => closeAll(clients),
+  };
+  const { connectionsMax } = options;
+  const createPool = (origin: string): Connection =>
+    withHttp2(origin, connectionsMax, () => new Http1Pool({ origin, sockets, nowMs, keepAlive, line: null }, connectionsMax));
+  return options.connections === 'per-endpoint' ? perEndpoint : sharedConnections(createPool);
+}
+
+function clientOf(own: EndpointConnections, origin: string, create: (origin: string, line: ReadThrottle | null) => Connection): Connection {
+  if (own.origin === origin && own.client !== null) return own.client;
+  if (own.client === null) {
+    own.origin = origin;
+    own.client = create(origin, own.line);
+    return own.client;
+  }
+  own.others ??= new Map();
+  let client = own.others.get(origin);
+  if (client === undefined) {
+    client = create(origin, own.line);
+    own.others.set(origin, client);
+  }
+  return client;
+}
+
+function sharedConnections(create: (origin: string) => Connection): HttpConnections {
+  const pools = new Map<string, Connection>();
+  return {
+    dispatcherOf(_own, origin) {
+      let pool = pools.get(origin);
+      if (pool === undefined) {
+        pool = create(origin);
+        pools.set(origin, pool);
+      }
+      return pool;
+    },
+    discard() {},
+    release() {},
+    close: () => closeAll(pools.values()),
+  };
+}
+
+async function closeAll(connections: Iterable<Connection>): Promise<void> {
+  await Promise.allSettled([...connections].map((connection) => connection.destroy()));
+}

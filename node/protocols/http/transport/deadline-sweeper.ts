@@ -1,0 +1,48 @@
+// Ends exchanges whose deadline has passed, with one timer per group instead of one per request. The timer runs only
+// while requests are in flight. A timeout can be noticed up to one period late, and the recorded duration is the actual
+// one.
+
+import type { Clock } from '../../../base/clock.ts';
+import type { HttpExchange } from '../exchange.ts';
+
+export interface DeadlineSweeper {
+  readonly add: (exchange: HttpExchange) => void;
+  readonly remove: (exchange: HttpExchange) => void;
+  readonly close: () => void;
+}
+
+const PERIOD_MS = 50;
+/** Number of idle periods after which the timer stops. */
+const IDLE_PERIODS_MAX = 20;
+
+export function createDeadlineSweeper(clock: Clock): DeadlineSweeper {
+  const inFlight = new Set<HttpExchange>();
+  let timer: NodeJS.Timeout | null = null;
+  let idlePeriods = 0;
+
+  const stop = (): void => {
+    if (timer !== null) clearInterval(timer);
+    timer = null;
+  };
+  const sweep = (): void => {
+    const nowMs = clock.nowMs();
+    for (const exchange of inFlight) {
+      if (exchange.deadlineMs <= nowMs) exchange.cut(exchange.isLeaving ? 'interrupted' : 'timeout');
+      else if (exchange.status === 0 && exchange.firstByteDeadlineMs <= nowMs) exchange.cut('timeout');
+    }
+    idlePeriods = inFlight.size === 0 ? idlePeriods + 1 : 0;
+    if (idlePeriods > IDLE_PERIODS_MAX) stop();
+  };
+  return {
+    add(exchange) {
+      inFlight.add(exchange);
+      if (timer !== null) return;
+      idlePeriods = 0;
+      timer = setInterval(sweep, PERIOD_MS);
+    },
+    remove: (exchange) => {
+      inFlight.delete(exchange);
+    },
+    close: stop,
+  };
+}

@@ -1,0 +1,144 @@
+// Opens connections: plain TCP, TLS, or through a proxy's CONNECT tunnel (RFC 9110, 9.3.6). Each attempt calls back
+// exactly once, with a socket that is ready for requests or with an error.
+
+import { connect as connectPlainly, isIP, type Socket } from 'node:net';
+import { connect as connectSafely, type TLSSocket } from 'node:tls';
+import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
+import type { SocketReader } from '../socket-reader.ts';
+
+export interface DialInit {
+  readonly link: ConnectionSettings;
+  /** The origin to connect to: http(s)://host[:port]. */
+  readonly origin: string;
+  /** ALPN protocols to offer, in order of preference. */
+  readonly protocols: readonly string[];
+  /** TLS session of this endpoint's previous connection to the origin, for session resumption as in a browser. */
+  readonly session: Buffer | undefined;
+  readonly timeoutMs: number;
+  /** Reads TLS data into the shared buffer. If omitted, the socket emits ordinary 'data' events. */
+  readonly reading?: SocketReader;
+}
+
+export type DialCallback = (error: (Error & { code?: string }) | null, socket: Socket | null) => void;
+
+class DialError extends Error {
+  readonly code: string;
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export function dial({ link, origin, protocols, session, timeoutMs, reading }: DialInit, callback: DialCallback): void {
+  const { hostname, port, protocol } = new URL(origin);
+  const isSecure = protocol === 'https:';
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const address = { host, port: Number(port || (isSecure ? 443 : 80)) };
+  let latest: Socket | null = null;
+  const timer = setTimeout(() => latest?.destroy(new DialError('ETIMEDOUT', `no connection within ${timeoutMs} ms`)), timeoutMs);
+  const finish: DialCallback = (error, socket) => {
+    clearTimeout(timer);
+    callback(error, socket);
+  };
+  const secure = (socket: Socket | null): void => {
+    const options = {
+      ...(socket === null ? address : { socket, host }),
+      ...tlsOptionsFor(link, host),
+      ALPNProtocols: [...protocols],
+      ...(session === undefined ? {} : { session }),
+      // Node supports `onread` here, but its types do not. It has no effect when an existing socket is passed.
+      ...(reading === undefined || socket !== null ? {} : { onread: reading.options() }),
+    };
+    const tlsSocket = connectSafely(options);
+    latest = tlsSocket;
+    whenReady(tlsSocket, 'secureConnect', finish);
+  };
+  if (link.proxy !== null) {
+    latest = openTunnel(link.proxy, link, `${hostname}:${address.port}`, (error, socket) => {
+      if (error !== null || socket === null || !isSecure) finish(error, socket);
+      else secure(socket);
+    });
+  } else if (isSecure) secure(null);
+  else {
+    latest = connectPlainly(address);
+    whenReady(latest, 'connect', finish);
+  }
+}
+
+/** Returns the TLS options for connecting to a target. */
+export const tlsOptionsFor = (link: Pick<ConnectionSettings, 'isVerified' | 'secureContext' | 'serverName'>, host: string) => ({
+  servername: link.serverName ?? (isIP(host) === 0 ? host : ''),
+  secureContext: link.secureContext,
+  rejectUnauthorized: link.isVerified,
+});
+
+function whenReady(socket: Socket, event: 'connect' | 'secureConnect', callback: DialCallback): void {
+  const failed = (error: Error): void => callback(error, null);
+  const closed = (): void => failed(new DialError('ECONNRESET', 'closed while connecting'));
+  socket.once('error', failed);
+  socket.once('close', closed);
+  socket.once(event, () => {
+    socket.off('error', failed);
+    socket.off('close', closed);
+    socket.setNoDelay(true);
+    callback(null, socket);
+  });
+  // An error is followed by 'close', which must not trigger a second callback.
+  socket.once('error', () => socket.off('close', closed));
+}
+
+const HEAD_BYTES_MAX = 16 * 1024;
+
+/** `target` is host:port. Destroy the returned socket to abort. */
+export function openTunnel(
+  proxy: ForwardProxy,
+  link: Pick<ConnectionSettings, 'isVerified' | 'secureContext'>,
+  target: string,
+  callback: DialCallback,
+): Socket {
+  const { hostname: host, port, isSecure, authorization } = proxy;
+  const socket: Socket | TLSSocket = isSecure
+    ? connectSafely({
+        host,
+        port,
+        servername: isIP(host) === 0 ? host : '',
+        secureContext: link.secureContext,
+        rejectUnauthorized: link.isVerified,
+      })
+    : connectPlainly({ host, port });
+  whenReady(socket, isSecure ? 'secureConnect' : 'connect', (error) => {
+    if (error !== null) {
+      error.message = `the proxy ${host}:${port}: ${error.message}`;
+      return callback(error, null);
+    }
+    const login = authorization === undefined ? '' : `proxy-authorization: ${authorization}\r\n`;
+    socket.write(`CONNECT ${target} HTTP/1.1\r\nhost: ${target}\r\n${login}\r\n`);
+    readTunnelResponse(socket, target, callback);
+  });
+  return socket;
+}
+
+function readTunnelResponse(socket: Socket, target: string, callback: DialCallback): void {
+  let head = Buffer.alloc(0);
+  const end = (error: Error | null): void => {
+    socket.off('data', take);
+    socket.off('error', end);
+    socket.off('close', closed);
+    if (error !== null) socket.destroy();
+    callback(error, error === null ? socket : null);
+  };
+  const refused = (what: string): void => end(new DialError('QUILT_PROXY', `the proxy did not connect to ${target}: ${what}`));
+  const closed = (): void => refused('it closed the connection');
+  const take = (bytes: Buffer): void => {
+    head = Buffer.concat([head, bytes]);
+    const at = head.indexOf('\r\n\r\n');
+    if (at < 0) return head.length > HEAD_BYTES_MAX ? refused('its response header is too long') : undefined;
+    const line = head.toString('latin1', 0, head.indexOf('\r\n'));
+    if (!/^HTTP\/1\.[01] 2\d\d\b/.test(line)) return refused(line.slice(0, 100));
+    // No data follows the header, because the client sends first in TLS, HTTP and WebSocket.
+    end(null);
+  };
+  socket.on('data', take);
+  socket.once('error', end);
+  socket.once('close', closed);
+}

@@ -1,0 +1,335 @@
+// One HTTP/1.1 connection to an origin, opened on demand and reopened after it closes. A general client library would
+// roughly double the CPU cost of a request (measured by tools/bench/web/http-rate.ts). Like a browser, this client retries
+// a request that raced with the server closing an idle connection. It does not retry a request that the server may have
+// received, because that would execute it twice and hide the failure.
+
+import { connect, type Socket } from 'node:net';
+import { ResponseParser, requestHead, unsendableField } from '../codec/http1.ts';
+import { bodyBytes } from '../request-body.ts';
+import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
+import type { ForwardProxy } from './connection-settings.ts';
+import { SocketReader } from '../socket-reader.ts';
+import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
+import type { HttpSockets } from './sockets.ts';
+import type { HttpRequest } from '../types.ts';
+
+/** An idle connection is reused up to this age, and up to one second before the server's announced keep-alive timeout. */
+const IDLE_MS_MAX = 60_000;
+const IDLE_MARGIN_MS = 1_000;
+/** Allowance, on top of two round trips, for the server's host to signal that a connection was closed. */
+const LATE_MS_MAX = 10;
+/** Idempotent methods (RFC 9110, 9.2.2). */
+const IDEMPOTENT: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'TRACE', 'PUT', 'DELETE']);
+/** An empty line, which servers ignore before a request (RFC 9112, 2.2). */
+const PROBE = '\r\n';
+
+export interface Http1ClientInit {
+  readonly origin: string;
+  readonly sockets: HttpSockets;
+  readonly nowMs: () => number;
+  /** If false, each request uses a new connection. */
+  readonly keepAlive: boolean;
+  readonly line: ReadThrottle | null;
+  /** Called when the client can take another request. */
+  readonly onFree?: (client: Http1Client) => void;
+}
+
+export class HttpClientError extends Error {
+  readonly code: string;
+  constructor(code: string, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+interface KnownHead {
+  readonly method: string;
+  readonly path: string;
+  readonly fields: readonly string[];
+  readonly head: string;
+}
+
+export class Http1Client implements RequestDispatcher, AbortableTransfer {
+  readonly #init: Http1ClientInit;
+  readonly #host: string;
+  /** Prefix of the request target. A forward proxy needs the absolute form. */
+  readonly #prefix: string;
+  readonly #parser: ResponseParser;
+  #socket: Socket | null = null;
+  #exchange: HttpExchange | null = null;
+  /** The request that has been sent, or will be once the connection is open. */
+  #request: HttpRequest | null = null;
+  #head = '';
+  /** True if the connection has completed a response before. */
+  #isUsed = false;
+  /** True once any bytes have been received for this request. */
+  #hasReceived = false;
+  #known: KnownHead | null = null;
+  #idleSinceMs = 0;
+  #readMs = 0;
+  #idleMsMax = IDLE_MS_MAX;
+  /** Connect time, used as an estimate of the round-trip time. */
+  #connectMs = 0;
+  /** TLS session, for resumption. */
+  #session: Buffer | undefined;
+
+  constructor(init: Http1ClientInit) {
+    this.#init = init;
+    this.#host = init.origin.slice(init.origin.indexOf('://') + 3);
+    this.#prefix = this.#proxy === null ? '' : init.origin;
+    this.#parser = new ResponseParser({
+      onHead: (status, fields) => {
+        this.#idleMsMax = Math.min(IDLE_MS_MAX, fields.idleMsMax - IDLE_MARGIN_MS);
+        this.#exchange?.begin(status, fields.all, this.#readMs);
+      },
+      // The bytes are in the shared read buffer, so the exchange copies what it keeps.
+      onData: (bytes) => this.#exchange?.take(bytes),
+      onEnd: (isKept) => this.#ended(isKept),
+    });
+  }
+
+  /** The proxy that forwards plain HTTP requests. HTTPS targets, and all targets behind a TLS proxy, use a tunnel instead. */
+  get #proxy(): ForwardProxy | null {
+    const { proxy } = this.#init.sockets.link;
+    return proxy?.isSecure === false && this.#init.origin.startsWith('http:') ? proxy : null;
+  }
+
+  dispatch(request: HttpRequest, exchange: HttpExchange): void {
+    const head = this.#headOf(request);
+    if (head === null) {
+      exchange.fail(unsendableRequestError(request));
+      return this.#init.onFree?.(this);
+    }
+    this.#exchange = exchange;
+    this.#request = request;
+    this.#head = head;
+    const isStale = this.#socket !== null && this.#init.nowMs() - this.#idleSinceMs > this.#idleMsMax;
+    if (isStale) this.#drop();
+    if (this.#socket !== null) this.#send(this.#socket);
+    else this.#connect();
+  }
+
+  /** Closes the connection, because the rest of the aborted response could not be distinguished from the next one. */
+  abort(): void {
+    this.destroy();
+  }
+
+  destroy(): void {
+    const wasBusy = this.#exchange !== null;
+    this.#exchange = null;
+    this.#drop();
+    if (wasBusy) this.#init.onFree?.(this);
+  }
+
+  /** A constant request passes the same header list each time, so its head is serialized only once. */
+  #headOf({ method, path, headers: fields, body }: HttpRequest): string | null {
+    const known = this.#known;
+    if (body === undefined && known !== null && known.fields === fields && known.path === path && known.method === method)
+      return known.head;
+    const login = this.#proxy?.authorization;
+    const head = requestHead({
+      method,
+      path: this.#prefix + path,
+      host: this.#host,
+      fields: login === undefined ? fields : [...fields, 'proxy-authorization', login],
+      bodyBytes: body === undefined ? null : bodyBytes(body),
+    });
+    if (body === undefined && head !== null) this.#known = { method, path, fields, head };
+    return head;
+  }
+
+  #send(socket: Socket): void {
+    const exchange = this.#exchange;
+    const request = this.#request;
+    if (exchange === null || request === null) return;
+    const head = this.#head;
+    const { method, body } = request;
+    this.#hasReceived = false;
+    exchange.sent(this);
+    // The endpoint had already abandoned the request, which closed this connection.
+    if (this.#exchange !== exchange) return;
+    this.#parser.expect(method);
+    if (body === undefined) socket.write(head, 'latin1');
+    else {
+      socket.cork();
+      socket.write(head, 'latin1');
+      if (typeof body === 'string' || Buffer.isBuffer(body)) socket.write(body);
+      else for (const chunk of body) socket.write(chunk);
+      socket.uncork();
+    }
+  }
+
+  #connect(): void {
+    this.#isUsed = false;
+    const { origin, sockets } = this.#init;
+    if (origin.startsWith('https:') || sockets.link.proxy?.isSecure === true) this.#dial();
+    else this.#connectPlainly(this.#proxy ?? addressOf(origin));
+  }
+
+  #connectPlainly({ hostname: host, port }: Pick<ForwardProxy, 'hostname' | 'port'>): void {
+    const startedMs = this.#init.nowMs();
+    const reading = this.#reading();
+    const socket = connect({ host, port, noDelay: true, onread: reading.options() });
+    this.#listen(socket, reading);
+    this.#attach(socket);
+    socket.once('connect', () => {
+      this.#connectMs = this.#init.nowMs() - startedMs;
+      this.#init.sockets.adopt(socket, this.#connectMs);
+      if (this.#socket === socket) this.#send(socket);
+    });
+  }
+
+  #dial(): void {
+    const exchange = this.#exchange;
+    const startedMs = this.#init.nowMs();
+    const reading = this.#reading();
+    const target = { origin: this.#init.origin, protocols: ['http/1.1'], session: this.#session, reading };
+    this.#init.sockets.dial(target, (error, socket) => {
+      // The request was abandoned in the meantime, and another connection may already be opening.
+      if (this.#exchange !== exchange || this.#socket !== null) return void socket?.destroy();
+      if (error !== null || socket === null) return this.#fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
+      this.#connectMs = this.#init.nowMs() - startedMs;
+      this.take(socket, reading);
+      this.#send(socket);
+    });
+  }
+
+  /** Adopts an established connection that has not been used yet. */
+  take(socket: Socket, reading: SocketReader): void {
+    this.#attach(socket);
+    this.#isUsed = false;
+    this.#idleSinceMs = this.#init.nowMs();
+    socket.on('session', (session: Buffer) => {
+      this.#session = session;
+    });
+    this.#listen(socket, reading);
+  }
+
+  /** A throttled link uses smaller reads, so that data does not arrive in bursts. */
+  #reading(): SocketReader {
+    return new SocketReader(this.#init.line === null ? undefined : THROTTLED_READ_BYTES);
+  }
+
+  #listen(socket: Socket, reading: SocketReader): void {
+    reading.listen(socket, (bytes) => {
+      if (this.#socket === socket) this.#read(bytes);
+      this.#init.line?.consume(socket, bytes.length);
+    });
+  }
+
+  #attach(socket: Socket): void {
+    this.#socket = socket;
+    // Keep the socket writable after the server's FIN, so that it can be probed.
+    socket.allowHalfOpen = true;
+    socket.on('error', (error) => this.#lost(socket, error));
+    socket.on('end', () => this.#closed(socket));
+    socket.on('close', () => this.#closed(socket));
+  }
+
+  #read(bytes: Buffer): void {
+    this.#hasReceived = true;
+    this.#readMs = this.#init.nowMs();
+    const problem = this.#parser.feed(bytes);
+    if (problem !== null) this.#fail(new HttpClientError('HPE_GARBAGE', problem));
+  }
+
+  #closed(socket: Socket): void {
+    if (this.#socket !== socket) return;
+    const exchange = this.#exchange;
+    const problem = exchange === null ? null : this.#parser.finish();
+    if (exchange === null || problem === null) return this.#lost(socket, null);
+    const error = new HttpClientError('ECONNRESET', problem);
+    if (this.#isUsed && !this.#hasReceived && !this.#wasIdleClose(exchange, error.code)) this.#probeAfterClose(socket, exchange, error);
+    else this.#fail(error);
+  }
+
+  /**
+   * Probes whether the server closed before the request arrived. In that case its host responds with a TCP reset, and
+   * this write fails. If the write succeeds, the server received the request before it closed.
+   */
+  #probeAfterClose(socket: Socket, { sentMs }: HttpExchange, error: HttpClientError): void {
+    const probe = (): void => {
+      if (this.#socket === socket) socket.write(PROBE, (reset) => this.#lost(socket, reset ?? error));
+    };
+    const waitMs = sentMs + this.#closeRaceMsMax - this.#init.nowMs();
+    if (waitMs > 0) setTimeout(probe, waitMs);
+    else probe();
+  }
+
+  #lost(socket: Socket, error: Error | null): void {
+    if (this.#socket !== socket) return;
+    const { origin, sockets, nowMs } = this.#init;
+    if (this.#exchange === null && this.#isUsed) sockets.idleTimeouts.recordIdleClose(origin, nowMs() - this.#idleSinceMs);
+    if (error !== null) this.#fail(error);
+    else this.#drop();
+  }
+
+  #fail(error: Error & { readonly code?: string }): void {
+    const exchange = this.#exchange;
+    const wasIdleClose = exchange !== null && this.#wasIdleClose(exchange, error.code);
+    this.#drop();
+    if (wasIdleClose) {
+      this.#init.sockets.countResent();
+      return this.#connect();
+    }
+    this.#exchange = null;
+    exchange?.fail(error);
+    if (exchange !== null) this.#init.onFree?.(this);
+  }
+
+  /** Returns true if the server closed the connection before it could have received the whole request. */
+  #wasIdleClose({ sentMs, request }: HttpExchange, code: string | undefined): boolean {
+    if (!this.#isUsed || this.#hasReceived) return false;
+    const { origin, sockets, nowMs } = this.#init;
+    const idleMs = sentMs - this.#idleSinceMs;
+    if (code === 'EPIPE') {
+      sockets.idleTimeouts.recordIdleClose(origin, idleMs);
+      return true;
+    }
+    // Other errors are ambiguous. They count as an idle close only if the server's keep-alive timeout was due.
+    return (
+      IDEMPOTENT.has(request.method) && nowMs() - sentMs <= this.#closeRaceMsMax && sockets.idleTimeouts.mayHaveExpired(origin, idleMs)
+    );
+  }
+
+  get #closeRaceMsMax(): number {
+    return 2 * this.#connectMs + LATE_MS_MAX;
+  }
+
+  #ended(isKept: boolean): void {
+    const exchange = this.#exchange;
+    this.#exchange = null;
+    this.#isUsed = true;
+    if (!isKept || !this.#init.keepAlive) this.#drop();
+    this.#idleSinceMs = this.#readMs;
+    // A body that is delimited by connection close ends at the close, not at its last bytes.
+    exchange?.end(isKept ? this.#readMs : this.#init.nowMs());
+    this.#init.onFree?.(this);
+  }
+
+  #drop(): void {
+    const socket = this.#socket;
+    this.#socket = null;
+    socket?.destroy();
+  }
+}
+
+export function unsendableRequestError({ method, path, headers }: HttpRequest): HttpClientError {
+  const field = unsendableField(headers);
+  const why = field === undefined ? 'its path' : `its header ${field}`;
+  return new HttpClientError(
+    'UND_ERR_INVALID_ARG',
+    `${method} ${path} cannot be sent: ${why} contains a line break or another control character`,
+  );
+}
+
+/** Caches the last parsed origin, because consecutive connections usually share it and parsing is a tenth of the cost of opening one. */
+let lastAddress = { origin: '', hostname: '', port: 0 };
+
+function addressOf(origin: string): Pick<ForwardProxy, 'hostname' | 'port'> {
+  if (lastAddress.origin !== origin) {
+    const { hostname, port } = new URL(origin);
+    lastAddress = { origin, hostname: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) };
+  }
+  return lastAddress;
+}

@@ -1,0 +1,293 @@
+// Sends requests to one origin over HTTP/2. Requests are multiplexed on one connection up to the server's stream limit,
+// and further connections open only when that is reached. If ALPN selects HTTP/1.1, the connection is handed to an
+// HTTP/1.1 client. As in browsers, a request is retried if the server's GOAWAY shows that it was not processed (RFC
+// 9113, 6.8).
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { decodeFieldValue, unsendableField } from '../codec/http1.ts';
+import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
+import type { HeaderField } from '../codec/http2/hpack.ts';
+import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
+import { SocketReader } from '../socket-reader.ts';
+import type { HttpSockets } from './sockets.ts';
+import type { HttpRequest } from '../types.ts';
+import { HttpClientError, unsendableRequestError } from './http1-client.ts';
+
+export interface Http2DispatcherInit {
+  readonly origin: string;
+  readonly sockets: HttpSockets;
+  readonly nowMs: () => number;
+  readonly connectionsMax: number;
+  /** Creates the client for a connection that negotiated HTTP/1.1. */
+  readonly fallBack: (socket: Socket, reading: SocketReader) => RequestDispatcher & { destroy(): unknown };
+}
+
+interface QueuedRequest {
+  readonly request: HttpRequest;
+  readonly exchange: HttpExchange;
+  /** Number of times the request was sent but not processed. */
+  readonly resends: number;
+}
+
+/** As in browsers, several retries are allowed, because the retry can also land on a connection that the server is retiring. */
+const RESENDS_MAX = 3;
+
+export class Http2Dispatcher implements RequestDispatcher {
+  readonly #init: Http2DispatcherInit;
+  readonly #connections = new Set<Http2ClientConnection>();
+  #waiting: QueuedRequest[] = [];
+  #connecting = 0;
+  #http1Fallback: ReturnType<Http2DispatcherInit['fallBack']> | null = null;
+  /** True once the server has answered HTTP_1_1_REQUIRED. All later requests use HTTP/1.1. */
+  #isHttp1Wanted = false;
+  #session: Buffer | undefined;
+  #isDestroyed = false;
+
+  constructor(init: Http2DispatcherInit) {
+    this.#init = init;
+  }
+
+  dispatch(request: HttpRequest, exchange: HttpExchange): void {
+    this.#assign({ request, exchange, resends: 0 });
+  }
+
+  #assign(waiting: QueuedRequest): void {
+    if (this.#http1Fallback !== null) return void this.#http1Fallback.dispatch(waiting.request, waiting.exchange);
+    const link = this.#free();
+    if (link !== undefined) return link.send(waiting);
+    this.#waiting.push(waiting);
+    this.#grow();
+  }
+
+  /** Opens one connection at a time, because the first reveals the stream limit and whether the server supports HTTP/2. */
+  #grow(): void {
+    if (this.#connecting === 0 && (this.#isHttp1Wanted || this.#connections.size < this.#init.connectionsMax)) this.#connect();
+  }
+
+  destroy(): void {
+    this.#isDestroyed = true;
+    this.#waiting = [];
+    this.#http1Fallback?.destroy();
+    for (const link of this.#connections) link.destroy();
+  }
+
+  #connect(): void {
+    const { origin, sockets } = this.#init;
+    const isKnown = sockets.link.http2 === 'prior-knowledge';
+    this.#connecting++;
+    const protocols = isKnown ? ['h2'] : this.#isHttp1Wanted ? ['http/1.1'] : ['h2', 'http/1.1'];
+    const reading = new SocketReader();
+    sockets.dial({ origin, protocols, session: this.#session, reading }, (error, socket) => {
+      this.#connecting--;
+      if (this.#isDestroyed) return void socket?.destroy();
+      if (error !== null || socket === null) {
+        const failed = this.#waiting.splice(0);
+        for (const { exchange } of failed) exchange.fail(error ?? new HttpClientError('ECONNRESET', 'no connection'));
+        return;
+      }
+      if (isKnown || (socket as TLSSocket).alpnProtocol === 'h2') this.#begin(socket, reading);
+      else this.#http1Fallback = this.#init.fallBack(socket, reading);
+      this.#next();
+    });
+  }
+
+  #begin(socket: Socket, reading: SocketReader): void {
+    socket.on('session', (session: Buffer) => {
+      this.#session = session;
+    });
+    const { sockets } = this.#init;
+    const link = new Http2ClientConnection(socket, reading, {
+      ...this.#init,
+      onCapacity: () => this.#next(),
+      onGone: () => this.#connections.delete(link),
+      onUnprocessed: (unprocessed) => {
+        sockets.countResent();
+        this.#assign({ ...unprocessed, resends: unprocessed.resends + 1 });
+      },
+      onHttp1: (unprocessed) => {
+        if (sockets.link.http2 === 'prior-knowledge')
+          return unprocessed.exchange.fail(new HttpClientError('ECONNRESET', 'the target requires HTTP/1.1'));
+        this.#isHttp1Wanted = true;
+        sockets.countResent();
+        this.#assign(unprocessed);
+      },
+    });
+    this.#connections.add(link);
+  }
+
+  #next(): void {
+    // Stop at the first request that finds no free stream: thousands may be queued, and this runs after every response.
+    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+      // The request timed out or was interrupted while it was queued.
+      const isGone = first.exchange.isAbandoned;
+      if (!isGone && this.#http1Fallback === null && this.#free() === undefined) return this.#grow();
+      this.#waiting.shift();
+      if (!isGone) this.#assign(first);
+    }
+  }
+
+  #free(): Http2ClientConnection | undefined {
+    if (!this.#isHttp1Wanted) for (const link of this.#connections) if (link.room > 0) return link;
+    return undefined;
+  }
+}
+
+interface ConnectionInit extends Pick<Http2DispatcherInit, 'origin' | 'nowMs'> {
+  readonly onCapacity: () => void;
+  readonly onGone: () => void;
+  readonly onUnprocessed: (unprocessed: QueuedRequest) => void;
+  readonly onHttp1: (unprocessed: QueuedRequest) => void;
+}
+
+/** One HTTP/2 connection. */
+class Http2ClientConnection {
+  readonly #init: ConnectionInit;
+  readonly #socket: Socket;
+  readonly #client: Http2Client;
+  readonly #scheme: string;
+  readonly #authority: string;
+  #outgoing: Buffer[] = [];
+  #isOpen = true;
+  /** Arrival time of the bytes being parsed. */
+  readMs = 0;
+  /** The error that closed the connection. Null while it is open, or if the client closed it. */
+  error: Error | null = null;
+
+  constructor(socket: Socket, reading: SocketReader, init: ConnectionInit) {
+    this.#init = init;
+    this.#socket = socket;
+    const at = init.origin.indexOf('://');
+    this.#scheme = init.origin.slice(0, at);
+    this.#authority = init.origin.slice(at + 3);
+    this.#client = new Http2Client(
+      (bytes) => this.#write(bytes),
+      () => socket.writableNeedDrain,
+    );
+    socket.on('error', (error) => this.#close(error));
+    socket.on('close', () => this.#close(new HttpClientError('ECONNRESET', 'closed before the response was complete')));
+    socket.on('end', () => this.#close(new HttpClientError('ECONNRESET', 'closed before the response was complete')));
+    reading.listen(socket, (bytes) => this.#read(bytes));
+  }
+
+  get room(): number {
+    return this.#isOpen ? this.#client.availableStreams : 0;
+  }
+
+  send(waiting: QueuedRequest): void {
+    const { request, exchange } = waiting;
+    const { method, path, headers: fields, body } = request;
+    if (unsendableField(fields) !== undefined || /[\x00-\x20\x7f]/.test(path)) return exchange.fail(unsendableRequestError(request));
+    const stream = new Stream(waiting, this);
+    exchange.sent(stream);
+    // The endpoint has already abandoned the request.
+    if (exchange.isAbandoned) return;
+    const chunks = body === undefined ? [] : typeof body === 'string' ? [Buffer.from(body)] : Buffer.isBuffer(body) ? [body] : body;
+    stream.id = this.#client.request({ method, path, scheme: this.#scheme, authority: this.#authority, fields, body: chunks }, stream);
+  }
+
+  cancel(id: number): void {
+    if (id > 0 && this.#isOpen) this.#client.cancel(id);
+    this.releaseCapacity();
+  }
+
+  /** Closes the connection if it has drained after GOAWAY, and lets queued requests use the freed capacity. */
+  releaseCapacity(): void {
+    if (this.#client.isExhausted && this.#client.activeStreams === 0) this.destroy();
+    this.#init.onCapacity();
+  }
+
+  /** Handles a request that got no response: retries it if the server did not process it, and otherwise fails it. */
+  lost(waiting: QueuedRequest, error: Error, isUnprocessed: boolean): void {
+    const { exchange, resends } = waiting;
+    if (isUnprocessed && resends < RESENDS_MAX && !exchange.isAbandoned) this.#init.onUnprocessed(waiting);
+    else exchange.fail(error);
+  }
+
+  http1(waiting: QueuedRequest): void {
+    if (!waiting.exchange.isAbandoned) this.#init.onHttp1(waiting);
+  }
+
+  destroy(): void {
+    this.#isOpen = false;
+    this.#init.onGone();
+    this.#socket.destroy();
+  }
+
+  /** Coalesces the writes of one event loop tick. */
+  #write(bytes: Buffer): void {
+    this.#outgoing.push(bytes);
+    if (this.#outgoing.length === 1) process.nextTick(() => this.#flush());
+  }
+
+  #flush(): void {
+    const outgoing = this.#outgoing;
+    this.#outgoing = [];
+    if (!this.#socket.writable) return;
+    const [first] = outgoing;
+    if (outgoing.length === 1 && first !== undefined) return void this.#socket.write(first);
+    this.#socket.cork();
+    for (const bytes of outgoing) this.#socket.write(bytes);
+    this.#socket.uncork();
+  }
+
+  #read(bytes: Buffer): void {
+    this.readMs = this.#init.nowMs();
+    const problem = this.#client.feed(bytes);
+    if (problem === null) return this.releaseCapacity();
+    this.#close(new HttpClientError('HPE_HTTP2', problem));
+  }
+
+  #close(error: Error): void {
+    if (!this.#isOpen) return;
+    this.error = error;
+    this.destroy();
+    this.#client.close(error.message);
+  }
+}
+
+/** The stream of one request. */
+class Stream implements Http2StreamSink, AbortableTransfer {
+  readonly waiting: QueuedRequest;
+  readonly #link: Http2ClientConnection;
+  id = 0;
+
+  constructor(waiting: QueuedRequest, link: Http2ClientConnection) {
+    this.waiting = waiting;
+    this.#link = link;
+  }
+
+  abort(): void {
+    this.#link.cancel(this.id);
+  }
+  onHead(status: number, fields: readonly HeaderField[]): void {
+    this.waiting.exchange.httpVersion = '2';
+    this.waiting.exchange.begin(status, () => headersOf(fields), this.#link.readMs);
+  }
+  onData(bytes: Buffer): void {
+    this.waiting.exchange.take(bytes);
+  }
+  onEnd(): void {
+    this.waiting.exchange.end(this.#link.readMs);
+    this.#link.releaseCapacity();
+  }
+  onHttp1Required(): void {
+    this.#link.http1(this.waiting);
+  }
+  onReset(why: string, isUnprocessed: boolean): void {
+    this.#link.lost(this.waiting, this.#link.error ?? new HttpClientError('ECONNRESET', why), isUnprocessed);
+  }
+}
+
+function headersOf(fields: readonly HeaderField[]): IncomingHttpHeaders {
+  const headers: Record<string, string | string[]> = {};
+  for (const [name, bytes] of fields) {
+    if (name.startsWith(':')) continue;
+    const value = decodeFieldValue(bytes);
+    const before = Object.hasOwn(headers, name) ? headers[name] : undefined;
+    if (name === 'set-cookie') headers[name] = [...[before ?? []].flat(), value];
+    else headers[name] = before === undefined ? value : `${before}${name === 'cookie' ? '; ' : ', '}${value}`;
+  }
+  return headers;
+}

@@ -1,0 +1,28 @@
+// Simulates a slow downlink by limiting the read rate across all connections of an endpoint. Unread data fills the
+// kernel's buffers and then applies backpressure to the server, as a real slow link does. It supports HTTP/1.1 only.
+
+import type { Socket } from 'node:net';
+import type { Clock } from '../../../base/clock.ts';
+
+/** Maximum size of one read on a throttled link. */
+export const THROTTLED_READ_BYTES = 8 * 1024;
+
+export class ReadThrottle {
+  readonly #clock: Clock;
+  readonly #bps: number;
+  #freeMs = 0;
+
+  constructor(clock: Clock, bps: number) {
+    this.#clock = clock;
+    this.#bps = bps;
+  }
+
+  /** Accounts for bytes that were read, and pauses the socket until the link would have delivered them. */
+  consume(socket: Socket, bytes: number): void {
+    const nowMs = this.#clock.nowMs();
+    this.#freeMs = Math.max(nowMs, this.#freeMs) + (8000 * bytes) / this.#bps;
+    if (this.#freeMs - nowMs < 1) return;
+    socket.pause();
+    this.#clock.at(this.#freeMs, () => void (!socket.destroyed && socket.resume()));
+  }
+}

@@ -1,0 +1,85 @@
+// Tracks the sockets of a group's HTTP clients, and records their connect times and byte counts. Bytes are taken from
+// the sockets' own counters, so they include headers. Collecting them periodically is cheaper than counting per
+// request.
+
+import type { Socket } from 'node:net';
+import type { Clock } from '../../../base/clock.ts';
+import type { Recorder } from '../../../stats/stats-types.ts';
+import { type DialCallback, type DialInit, dial } from './dial.ts';
+import { IdleTimeouts } from './idle-timeouts.ts';
+import type { ConnectionSettings } from './connection-settings.ts';
+
+export interface HttpSockets {
+  readonly link: ConnectionSettings;
+  /** Opens a connection. Plain HTTP/1.1 connections use a cheaper path in the HTTP/1.1 client instead. */
+  readonly dial: (target: Pick<DialInit, 'origin' | 'protocols' | 'session' | 'reading'>, callback: DialCallback) => void;
+  /** Starts tracking a connection that was opened elsewhere, and records its connect time. */
+  readonly adopt: (socket: Socket, tookMs: number) => void;
+  /** Counts a request that was retried because its connection had already been closed. */
+  readonly countResent: () => void;
+  readonly idleTimeouts: IdleTimeouts;
+  /** Records the bytes transferred on all sockets since the last call. */
+  readonly countBytes: () => void;
+  readonly destroyAll: () => void;
+}
+
+/** The metric series of connections. */
+export interface SocketMetrics {
+  readonly bytesSent: ReturnType<Recorder['counter']>;
+  readonly bytesReceived: ReturnType<Recorder['counter']>;
+  readonly connecting: ReturnType<Recorder['trend']>;
+  readonly resent: ReturnType<Recorder['counter']>;
+}
+
+export interface HttpSocketsInit {
+  readonly figures: SocketMetrics | null;
+  readonly clock: Clock;
+  readonly connectTimeoutMs: number;
+  readonly link: ConnectionSettings;
+}
+
+interface Counted {
+  readonly socket: Socket;
+  sent: number;
+  received: number;
+}
+
+export function createHttpSockets({ figures, clock, connectTimeoutMs: timeoutMs, link }: HttpSocketsInit): HttpSockets {
+  const open = new Set<Counted>();
+
+  const count = (counted: Counted): void => {
+    const { bytesWritten, bytesRead } = counted.socket;
+    figures?.bytesSent.add(bytesWritten - counted.sent);
+    figures?.bytesReceived.add(bytesRead - counted.received);
+    counted.sent = bytesWritten;
+    counted.received = bytesRead;
+  };
+  const adopt = (socket: Socket, tookMs: number): void => {
+    figures?.connecting.record(tookMs);
+    const counted = { socket, sent: 0, received: 0 };
+    open.add(counted);
+    socket.once('close', () => {
+      count(counted);
+      open.delete(counted);
+    });
+  };
+  return {
+    link,
+    adopt,
+    countResent: () => figures?.resent.add(1),
+    idleTimeouts: new IdleTimeouts(),
+    dial({ origin, protocols, session, reading }, callback) {
+      const startedMs = clock.nowMs();
+      dial({ link, timeoutMs, origin, protocols, session, reading }, (error, socket) => {
+        if (socket !== null) adopt(socket, clock.nowMs() - startedMs);
+        callback(error, socket);
+      });
+    },
+    countBytes() {
+      for (const counted of open) count(counted);
+    },
+    destroyAll() {
+      for (const { socket } of open) socket.destroy();
+    },
+  };
+}

@@ -1,0 +1,78 @@
+// State that the HTTP clients of a group share in one worker: the sockets and their metrics, the connections, the
+// deadline sweeper, and a cache of target allowlist decisions.
+
+import type { Clock } from '../../../base/clock.ts';
+import type { Trace } from '../../../base/trace.ts';
+import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
+import type { ConnectionSettings } from './connection-settings.ts';
+import { createHttpSockets, type SocketMetrics } from './sockets.ts';
+import { createDeadlineSweeper, type DeadlineSweeper } from './deadline-sweeper.ts';
+
+export interface HttpTransportInit extends HttpConnectionsOptions {
+  readonly clock: Clock;
+  /** Throws if the manifest does not list the URL's host. */
+  readonly admitTarget: (url: string) => void;
+  /** The longest request timeout, which also limits a connection attempt. */
+  readonly timeoutMs: number;
+  readonly link: ConnectionSettings;
+  /** Null if connection metrics are not recorded. */
+  readonly figures: SocketMetrics | null;
+  readonly trace?: Trace | undefined;
+}
+
+export interface HttpTransport {
+  readonly clock: Clock;
+  readonly connections: HttpConnections;
+  readonly sweeper: DeadlineSweeper;
+  readonly trace?: Trace | undefined;
+  readonly isAdmitted: (origin: string) => boolean;
+  /** Updates the byte counters. */
+  readonly countBytes: () => void;
+  readonly close: () => Promise<void>;
+}
+
+/** Upper limit for a connection attempt, even with a longer request timeout. */
+const CONNECT_TIMEOUT_MS_MAX = 60_000;
+/** Limits the cache if a target keeps redirecting to new hosts. */
+const ORIGINS_MAX = 1000;
+
+export function createHttpTransport(init: HttpTransportInit): HttpTransport {
+  const { clock, admitTarget, timeoutMs, link, figures } = init;
+  const sockets = createHttpSockets({
+    figures,
+    clock,
+    connectTimeoutMs: Math.min(CONNECT_TIMEOUT_MS_MAX, timeoutMs),
+    link,
+  });
+  const connections = createHttpConnections(init, sockets, clock.nowMs);
+  const sweeper = createDeadlineSweeper(clock);
+  const admitted = new Map<string, boolean>();
+  const isListed = (origin: string): boolean => {
+    try {
+      admitTarget(origin);
+      return true;
+    } catch {
+      return false;
+    }
+  };
+  return {
+    clock,
+    connections,
+    sweeper,
+    trace: init.trace,
+    isAdmitted(origin) {
+      let known = admitted.get(origin);
+      if (known === undefined) {
+        known = isListed(origin);
+        if (admitted.size < ORIGINS_MAX) admitted.set(origin, known);
+      }
+      return known;
+    },
+    countBytes: sockets.countBytes,
+    async close() {
+      sweeper.close();
+      await connections.close();
+      sockets.destroyAll();
+    },
+  };
+}

@@ -1,0 +1,93 @@
+// The public types of the HTTP client: requests and responses as data. The client never throws or rejects because of
+// the target. Timings are reported as clock times, so that each endpoint type can apply its own definition of latency.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { StatusRange } from '../../plan/option-schemas.ts';
+
+/** A URL split into the origin, by which connections are pooled, and the request target. Created by url.ts. */
+export interface SplitUrl {
+  /** scheme://host[:port] */
+  readonly origin: string;
+  /** Path and query, percent-encoded. */
+  readonly path: string;
+}
+
+/** A list of buffers is sent in order without copying, so that all endpoints can share a file. */
+export type RequestBody = string | Buffer | readonly Buffer[];
+
+export interface HttpRequest extends SplitUrl {
+  readonly method: string;
+  /** Alternating lowercase names and values. `host` and `content-length` are added automatically. */
+  readonly headers: readonly string[];
+  readonly body: RequestBody | undefined;
+}
+
+export interface HttpSendOptions {
+  /** Timeout for each request, from its scheduled start to the end of its response. */
+  readonly timeoutMs: number;
+  /** Timeout from the scheduled start to the first byte of the response. */
+  readonly firstByteMsMax?: number | undefined;
+  /** Maximum redirects to follow. With 0, a redirect is returned like any other response. */
+  readonly redirectsMax: number;
+  /** How much of the response body is kept: all of it for text(), enough for an error example, or nothing. */
+  readonly body: 'text' | 'beginning' | 'count';
+  /** Expected statuses. For any other status, the beginning of the body is kept even with `count`. Default: all below 400. */
+  readonly expect?: readonly StatusRange[];
+  /** A memory budget for the bodies of many endpoints. Omit it if the bodies are small or few. */
+  readonly memory?: BodyMemoryBudget;
+}
+
+export interface BodyMemoryBudget {
+  bytes: number;
+  /** Limit for all bodies together. */
+  readonly bytesMax: number;
+  /** Limit for one body. A longer body is an error of the target. */
+  readonly bodyBytesMax: number;
+}
+
+/** `refused`: not sent, because the host is not a target of the run. `interrupted`: canceled because the endpoint left. */
+export type RequestEnd = 'answered' | 'failed' | 'timeout' | 'interrupted' | 'refused';
+
+/** The result of a request, whether or not a response arrived. Valid until the same client's next request. */
+export interface HttpResponse {
+  readonly ended: RequestEnd;
+  /** The request, without the cookies from the jar. After redirects, the last request. */
+  readonly request: HttpRequest;
+  /** Number of redirects that led to this request. */
+  readonly redirects: number;
+  /** 0 if no response has arrived. */
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** Returns the kept part of the body, decompressed and decoded: its first 16 MiB, or the beginning for an error example. */
+  readonly text: () => string;
+  /** Returns the kept part of the body as received. */
+  readonly content: () => Uint8Array;
+  /** Why the text is not the whole body, or null if it is. */
+  readonly bodyProblem: string | null;
+  readonly bodyBytes: number;
+  /** The first byte of the body, even if the body is only counted. */
+  readonly leadByte: number | undefined;
+  /** The error, if the request failed. */
+  readonly error: Error | null;
+  /**
+   * Times at which the request was due, dispatched to a connection and sent, and at which the response started and
+   * ended. NaN for a phase that did not occur.
+   */
+  readonly dueMs: number;
+  readonly dispatchedMs: number;
+  readonly sentMs: number;
+  readonly firstByteMs: number;
+  readonly endMs: number;
+}
+
+/**
+ * Whether a response is a redirect that is followed. `too-many`: it is a redirect, but the limit has been reached, so
+ * the request fails.
+ */
+export type Redirection = 'none' | 'followed' | 'too-many';
+
+/** Notified of every request, including each redirect. */
+export interface RequestObserver {
+  /** Not called for a request that the target allowlist refused. */
+  onRequestEnd(response: HttpResponse, redirection: Redirection): void;
+}

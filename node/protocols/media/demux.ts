@@ -1,0 +1,182 @@
+// Assigns incoming packets to streams by local port, source address and SSRC (RFC 3550, 8.2; RFC 3264). Streams that
+// share an address are distinguished by the SSRC signaled in SDP, by the local SSRC if the peer echoes, or by the first
+// unclaimed SSRC. Each match is cached, so later packets need one hash lookup.
+//
+// A stream keeps its source while that source is active: a bridge may forward several speakers to one address, and only
+// one is measured. SDP gives a destination but no source (RFC 4961 only recommends symmetry), so an unknown sender is
+// assigned to its port's only stream without a source, and rejected if that is ambiguous.
+
+import { FlowTable, NO_STREAM } from './engine/flow-table.ts';
+
+/** The demultiplexer's state for a stream. It owns all fields after `silentMs`. */
+export interface DemuxStream {
+  readonly id: number;
+  readonly port: number;
+  readonly ownSsrc: number;
+  payloadTypes: readonly number[];
+  /** One of SOURCE_SILENT_MS. */
+  readonly silentMs: number;
+  /** NetAddress.index of the RTP and RTCP sources. */
+  address: number;
+  rtcpAddress: number;
+  signaledSsrc: number | null;
+  /** The current or most recent remote SSRC. Null until a packet arrives. */
+  remoteSsrc: number | null;
+  /** The address from which the flow was learned, or UNBOUND. It differs from `address` if only the signaled SSRC matched. */
+  flowAddress: number;
+  /** The source is an unsignaled address. A sender at the signaled address replaces it. */
+  isGuessed: boolean;
+  /** An SSRC seen after the source went silent. Its second packet confirms it. */
+  candidate: number | null;
+}
+
+export type DemuxDropReason = 'stranger' | 'ssrc' | 'payload-type';
+
+export const UNBOUND = -2;
+/** A source that is silent for this long may be replaced. Each value exceeds the normal packet interval of its kind. */
+export const SOURCE_SILENT_MS = { audio: 200, video: 500 } as const;
+const SSRCS = 0x1_0000_0000;
+/** Address indexes are below 2^18, or -1. */
+const ADDRESSES = 0x10_0000;
+
+export class Demux {
+  readonly flows = new FlowTable();
+  readonly #byAddress = new Map<number, DemuxStream[]>();
+  readonly #byRtcpAddress = new Map<number, DemuxStream[]>();
+  readonly #byOwnSsrc = new Map<number, DemuxStream>();
+  readonly #bySignaledSsrc = new Map<number, DemuxStream>();
+  readonly #byRemoteSsrc = new Map<number, DemuxStream>();
+  /** Receiving streams that have no source yet, by port. */
+  readonly #waiting = new Map<number, Set<DemuxStream>>();
+  readonly #lastArrivalMs: (stream: number) => number;
+  /** Why the last `learn` found no stream. */
+  dropReason: DemuxDropReason = 'stranger';
+  /** Whether the stream found by the last `learn` had a different SSRC before. */
+  isChanged = false;
+
+  /** `lastArrivalMs` returns the last arrival time from a stream's bound source. */
+  constructor(lastArrivalMs: (stream: number) => number) {
+    this.#lastArrivalMs = lastArrivalMs;
+  }
+
+  /** If `isReceiving` is false, only the stream's RTCP is matched. */
+  add(stream: DemuxStream, isReceiving: boolean): void {
+    const { port, address, rtcpAddress, ownSsrc, signaledSsrc } = stream;
+    if (isReceiving) {
+      listIn(this.#byAddress, addressKey(port, address)).push(stream);
+      const waiting = this.#waiting.get(port) ?? new Set();
+      this.#waiting.set(port, waiting.add(stream));
+    }
+    listIn(this.#byRtcpAddress, addressKey(port, rtcpAddress)).push(stream);
+    this.#byOwnSsrc.set(ssrcKey(port, ownSsrc), stream);
+    if (signaledSsrc !== null && isReceiving) this.#bySignaledSsrc.set(ssrcKey(port, signaledSsrc), stream);
+  }
+
+  remove(stream: DemuxStream): void {
+    const { port, address, rtcpAddress, ownSsrc, signaledSsrc, remoteSsrc } = stream;
+    unlist(this.#byAddress, addressKey(port, address), stream);
+    unlist(this.#byRtcpAddress, addressKey(port, rtcpAddress), stream);
+    unset(this.#byOwnSsrc, ssrcKey(port, ownSsrc), stream);
+    if (signaledSsrc !== null) unset(this.#bySignaledSsrc, ssrcKey(port, signaledSsrc), stream);
+    if (remoteSsrc !== null) unset(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
+    this.#forgetFlow(stream);
+    this.#waiting.get(port)?.delete(stream);
+  }
+
+  /** Returns the ID of the stream for a packet with no cached flow. On NO_STREAM, `dropReason` has the reason. */
+  learn(port: number, address: number, ssrc: number, payloadType: number, atMs: number): number {
+    this.isChanged = false;
+    const signaled = this.#bySignaledSsrc.get(ssrcKey(port, ssrc));
+    // A peer behind NAT sends from an unsignaled address, but its signaled SSRC identifies it.
+    if (signaled !== undefined) return this.#bind(signaled, address, ssrc);
+    const streams = this.#byAddress.get(addressKey(port, address));
+    if (streams === undefined) return this.#guess(port, address, ssrc, payloadType);
+    const own = this.#byOwnSsrc.get(ssrcKey(port, ssrc));
+    if (own !== undefined && own.address === address) return this.#bind(own, address, ssrc);
+    const fitting = streams.filter(({ payloadTypes }) => payloadTypes.includes(payloadType));
+    if (fitting.length === 0) return this.#drop('payload-type');
+    const guessed = fitting.find(({ isGuessed }) => isGuessed);
+    if (guessed !== undefined) return this.#bind(guessed, address, ssrc);
+    const free = fitting.find(({ flowAddress, signaledSsrc }) => flowAddress === UNBOUND && signaledSsrc === null);
+    if (free !== undefined) return this.#bind(free, address, ssrc);
+    const only = fitting.length === 1 ? (fitting[0] as DemuxStream) : undefined;
+    if (only === undefined || atMs - this.#lastArrivalMs(only.id) < only.silentMs) return this.#drop('ssrc');
+    if (only.candidate === ssrc) return this.#bind(only, address, ssrc);
+    only.candidate = ssrc;
+    return this.#drop('ssrc');
+  }
+
+  /** Handles a sender at an unsignaled address. */
+  #guess(port: number, address: number, ssrc: number, payloadType: number): number {
+    const waiting = this.#waiting.get(port);
+    const [only] = waiting?.size === 1 ? waiting : [];
+    if (only === undefined || !only.payloadTypes.includes(payloadType)) return this.#drop('stranger');
+    const id = this.#bind(only, address, ssrc);
+    only.isGuessed = true;
+    return id;
+  }
+
+  byOwnSsrc(port: number, ssrc: number): DemuxStream | undefined {
+    return this.#byOwnSsrc.get(ssrcKey(port, ssrc));
+  }
+
+  /** Finds the stream for an RTCP packet by the sender's SSRC, or by its address if only one stream has it. */
+  findByRtcpSender(port: number, address: number, ssrc: number): DemuxStream | undefined {
+    const known = this.#byRemoteSsrc.get(ssrcKey(port, ssrc));
+    if (known !== undefined) return known;
+    const streams = this.#byRtcpAddress.get(addressKey(port, address));
+    return streams?.length === 1 ? streams[0] : undefined;
+  }
+
+  #drop(dropReason: DemuxDropReason): number {
+    this.dropReason = dropReason;
+    return NO_STREAM;
+  }
+
+  #bind(stream: DemuxStream, address: number, ssrc: number): number {
+    const { port, remoteSsrc, id } = stream;
+    this.#forgetFlow(stream);
+    if (remoteSsrc !== null && remoteSsrc !== ssrc) {
+      unset(this.#byRemoteSsrc, ssrcKey(port, remoteSsrc), stream);
+      this.isChanged = true;
+    }
+    stream.remoteSsrc = ssrc;
+    stream.flowAddress = address;
+    stream.candidate = null;
+    stream.isGuessed = false;
+    this.#waiting.get(port)?.delete(stream);
+    this.#byRemoteSsrc.set(ssrcKey(port, ssrc), stream);
+    this.flows.set(port, address, ssrc, id);
+    return id;
+  }
+
+  #forgetFlow(stream: DemuxStream): void {
+    const { port, flowAddress, remoteSsrc, id } = stream;
+    if (flowAddress === UNBOUND || remoteSsrc === null) return;
+    if (this.flows.find(port, flowAddress, remoteSsrc) === id) this.flows.delete(port, flowAddress, remoteSsrc);
+    stream.flowAddress = UNBOUND;
+  }
+}
+
+const addressKey = (port: number, address: number): number => port * ADDRESSES + address + 1;
+const ssrcKey = (port: number, ssrc: number): number => port * SSRCS + (ssrc >>> 0);
+
+function listIn<T>(lists: Map<number, T[]>, key: number): T[] {
+  let list = lists.get(key);
+  if (list === undefined) {
+    list = [];
+    lists.set(key, list);
+  }
+  return list;
+}
+
+function unlist(lists: Map<number, DemuxStream[]>, key: number, stream: DemuxStream): void {
+  const left = lists.get(key)?.filter((each) => each !== stream);
+  if (left === undefined) return;
+  if (left.length === 0) lists.delete(key);
+  else lists.set(key, left);
+}
+
+function unset(map: Map<number, DemuxStream>, key: number, stream: DemuxStream): void {
+  if (map.get(key) === stream) map.delete(key);
+}

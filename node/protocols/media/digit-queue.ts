@@ -1,0 +1,60 @@
+// Queues the DTMF digits that a stream has yet to send, as telephone-event packets (dtmf.ts) with their clock times.
+// The stream sends them and suppresses audio meanwhile.
+
+import { dtmfPackets } from './codec/dtmf.ts';
+
+/** Typical phone timing, long enough for any detector (ITU-T Q.24 requires 40 ms for both tone and gap). */
+const DURATION_MS = 100;
+const GAP_MS = 60;
+const PTIME_MS = 20;
+
+export interface DuePacket {
+  readonly dueMs: number;
+  /** Modulo 2^32. */
+  readonly timestamp: number;
+  readonly marker: boolean;
+  readonly payload: Uint8Array;
+}
+
+export interface DigitTiming {
+  readonly nowMs: number;
+  readonly durationMs?: number | undefined;
+  readonly gapMs?: number | undefined;
+  readonly ptimeMs?: number | undefined;
+  readonly clockRateHz: number;
+  /** Converts a clock time to an RTP timestamp. */
+  readonly timestampAt: (atMs: number) => number;
+}
+
+export class DigitQueue {
+  #due: DuePacket[] = [];
+  #freeMs = Number.NEGATIVE_INFINITY;
+  /** Audio must be suppressed until this time: the end of the last digit, including its repeated packets. */
+  quietUntilMs = Number.NEGATIVE_INFINITY;
+
+  /**
+   * Appends digits and returns the clock time at which the queue is idle again. That includes a gap after the last
+   * digit, because a buffering peer would lose it to an immediate hold or hang-up.
+   */
+  add(digits: string, timing: DigitTiming): number {
+    const { nowMs, durationMs = DURATION_MS, gapMs = GAP_MS, ptimeMs = PTIME_MS, clockRateHz, timestampAt } = timing;
+    const startMs = Math.max(nowMs, this.#freeMs);
+    const base = timestampAt(startMs);
+    for (const { offsetMs, timestampOffset, marker, payload } of dtmfPackets(digits, { clockRateHz, durationMs, gapMs, ptimeMs }))
+      this.#due.push({ dueMs: startMs + offsetMs, timestamp: base + timestampOffset, marker, payload });
+    this.quietUntilMs = Math.max(this.quietUntilMs, (this.#due.at(-1)?.dueMs ?? startMs) + 1);
+    this.#freeMs = startMs + digits.length * (durationMs + gapMs);
+    return this.#freeMs;
+  }
+
+  /** Removes and returns the packets that are due, in order. */
+  takeDue(nowMs: number): DuePacket[] {
+    const rest = this.#due.findIndex(({ dueMs }) => dueMs > nowMs);
+    return this.#due.splice(0, rest < 0 ? this.#due.length : rest);
+  }
+
+  /** Due time of the next packet, or Infinity. */
+  get nextMs(): number {
+    return this.#due[0]?.dueMs ?? Number.POSITIVE_INFINITY;
+  }
+}

@@ -1,0 +1,84 @@
+// Opens the packet engine's ports: one socket if RTCP is multiplexed (RFC 5761), or else an even port for RTP and the
+// next one for RTCP (RFC 3550, 11). Each received packet is tagged with its port's ID, which is reused after the port
+// closes.
+
+import type { MediaPort, MediaPortInit } from './engine-types.ts';
+import type { PacketNetwork, PacketSocket } from '../packet-batch.ts';
+import type { SeriesCounts } from '../series-counts.ts';
+
+/** Attempts to find a port pair. Ephemeral ports are random, so many are odd or have a neighbor in use. */
+const PAIR_ATTEMPTS = 64;
+
+export interface EnginePort extends MediaPort {
+  readonly id: number;
+  readonly isMuxed: boolean;
+  readonly rtpSocket: PacketSocket;
+  /** The same as `rtpSocket` when multiplexed. */
+  readonly rtcpSocket: PacketSocket;
+  /** Counts of the last stream opened on this port. Packets that match no stream are counted there. */
+  counts: SeriesCounts | null;
+  /** Address index of the last RTP sender that matched no stream: -1 if it has no index, and null if there was none. */
+  unknownSenderIndex: number | null;
+  isOpen: boolean;
+}
+
+/** A socket's tag encodes the port ID and whether it is the RTCP socket of a pair. */
+export const portOfTag = (tag: number): number => tag >> 1;
+export const isRtcpTag = (tag: number): boolean => (tag & 1) === 1;
+
+/** Opens a port. `onClose` is called before the sockets close. Throws network errors such as EMFILE and EADDRINUSE. */
+export async function openEnginePort(
+  network: PacketNetwork,
+  id: number,
+  { host, isMuxed, port = 0 }: MediaPortInit,
+  onClose: (port: EnginePort) => void,
+): Promise<EnginePort> {
+  const [rtpSocket, rtcpSocket] = isMuxed ? await openOne(network, id, host, port) : await openPair(network, id, host, port);
+  const opened: EnginePort = {
+    id,
+    isMuxed,
+    rtpSocket,
+    rtcpSocket,
+    rtp: rtpSocket.local,
+    rtcp: rtcpSocket.local,
+    counts: null,
+    unknownSenderIndex: null,
+    describeUnknownSender() {
+      if (opened.unknownSenderIndex === null) return null;
+      if (opened.unknownSenderIndex < 0) return 'RTP arrived from an address or port that was not signaled';
+      const { host, port: from } = network.addressAt(opened.unknownSenderIndex);
+      return `RTP arrived from ${host}:${from}, which was not signaled`;
+    },
+    isOpen: true,
+    close() {
+      if (!opened.isOpen) return;
+      onClose(opened);
+      opened.isOpen = false;
+      rtpSocket.close();
+      if (!isMuxed) rtcpSocket.close();
+    },
+  };
+  return opened;
+}
+
+async function openOne(network: PacketNetwork, id: number, host: string, port: number): Promise<[PacketSocket, PacketSocket]> {
+  const socket = await network.openPackets({ host, port, tag: id * 2 });
+  return [socket, socket];
+}
+
+async function openPair(network: PacketNetwork, id: number, host: string, port: number): Promise<[PacketSocket, PacketSocket]> {
+  for (let attempt = 1; ; attempt++) {
+    const first = await network.openPackets({ host, port, tag: id * 2 });
+    if (first.local.port % 2 === 1) {
+      first.close();
+      if (port !== 0 || attempt === PAIR_ATTEMPTS) throw new RangeError(`no even port for RTP: ${host}:${first.local.port}`);
+      continue;
+    }
+    try {
+      return [first, await network.openPackets({ host, port: first.local.port + 1, tag: id * 2 + 1 })];
+    } catch (error) {
+      first.close();
+      if (port !== 0 || attempt === PAIR_ATTEMPTS || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+    }
+  }
+}

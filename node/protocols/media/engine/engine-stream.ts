@@ -1,0 +1,492 @@
+// One media stream of the packet engine: what it sends (script, DTMF, RTCP), how it handles its incoming packets, and
+// the controls for its owner. Pacing, receive statistics, demultiplexing and periodic timers are shared, and come from
+// the engine.
+
+import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
+import type { RtcpPacket } from '../codec/rtcp.ts';
+import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
+import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
+import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
+import { DigitQueue } from '../digit-queue.ts';
+import { StreamImpairment, type StreamImpairmentContext } from './engine-impairment.ts';
+import type { EnginePort } from './engine-port.ts';
+import {
+  BYTES_RECEIVED,
+  DTMF_TYPE,
+  IS_DOWN_IMPAIRED,
+  IS_RECEIVING,
+  IS_UP_IMPAIRED,
+  OCTETS_SENT,
+  PACKETS_SENT,
+  RECEIVE_TYPE,
+  REMOTE,
+} from './engine-rows.ts';
+import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
+import type { PacketDelivery } from '../impaired-path.ts';
+import { fastestCipher } from '../openssl.ts';
+import type { CompiledScript, Pacer } from '../pacer.ts';
+import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
+import { PacketScratch } from '../packet-scratch.ts';
+import { PeerReports } from '../peer-reports.ts';
+import { type IntervalInputs, QualityMeter } from '../quality.ts';
+import type { ReceiveTable } from '../receive-stats.ts';
+import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from '../receive-stats.ts';
+import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
+import type { SeriesCounts } from '../series-counts.ts';
+import type { NetAddress } from '../udp/udp.ts';
+import type { IndexedTimerWheel } from './wheel.ts';
+
+const PACKET_BYTES_MAX = 2_048;
+/** Minimum trailing silence that counts as a gap when a stream closes. The peer may stop shortly before the hang-up arrives. */
+const LAST_SILENCE_MS = 1000;
+
+/** Receive outcomes that count as rejected packets, with their `kind` tag. */
+const REJECTION_KINDS: ReadonlyMap<number, string> = new Map([
+  [TOO_LATE, 'late'],
+  [OUT_OF_RANGE, 'sequence'],
+  [PROBATION_FAILED, 'probation'],
+  [RESTARTED, 'restart'],
+]);
+
+/** State shared by all streams of an engine. */
+export interface EngineShared extends StreamImpairmentContext {
+  readonly nowMs: () => number;
+  readonly random: () => number;
+  readonly network: PacketNetwork;
+  readonly pacer: Pacer<PayloadStore>;
+  readonly table: ReceiveTable;
+  /** Indexed by stream. Created when the stream's link is first impaired. */
+  readonly impairments: (StreamImpairment | null)[];
+  readonly demux: Demux;
+  /** Entry 2 * id ends a quality interval, and entry 2 * id + 1 sends an RTCP report. */
+  readonly tasks: IndexedTimerWheel;
+  readonly intervalMs: number;
+  readonly rtcpIntervalMs: number;
+  readonly removeStream: (stream: EngineStream) => void;
+}
+
+/** SRTP encrypts a copy, so that stored payloads stay intact. */
+const scratch = new PacketScratch(PACKET_BYTES_MAX);
+
+const payloadTypesOf = ({ receive, dtmfPayloadType }: MediaStreamInit): number[] =>
+  (receive?.payloadTypes ?? []).concat(dtmfPayloadType ?? []);
+
+export class EngineStream implements MediaStream {
+  readonly id: number;
+  readonly port: EnginePort;
+  readonly counts: SeriesCounts;
+  init: MediaStreamInit;
+  readonly demuxStream: DemuxStream;
+  readonly rtcp = new RtcpSession();
+  readonly sendPayloadType: number;
+  readonly ssrc: number;
+  readonly srtpReceiver: SrtpReceiver | null;
+  readonly #shared: EngineShared;
+  #quality: QualityMeter | null;
+  readonly #srtpSender: SrtpSender | null;
+  readonly #dtmfReceiver: DtmfDetector | null;
+  /** Session bandwidth, from which the RTCP interval is derived. */
+  readonly #bitsPerSecond: number;
+  readonly #store: PayloadStore | null;
+  #impairment: StreamImpairment | null = null;
+  remote: NetAddress;
+  #remoteRtcp: NetAddress;
+  readonly #digits = new DigitQueue();
+  #isOpen = true;
+  #hasSentBye = false;
+  #hasFirst = false;
+  #isSending = true;
+  /** No reports are expected while this side sends nothing, because a peer on hold may send none. */
+  readonly #peerReports = new PeerReports();
+  #lastTotals: MediaTotals | null = null;
+
+  /** `countsIndex` is the index of `counts` in the engine's list. */
+  constructor(
+    id: number,
+    init: MediaStreamInit,
+    counts: SeriesCounts,
+    countsIndex: number,
+    compiled: CompiledScript<PayloadStore> | null,
+    parts: EngineShared,
+  ) {
+    const { port, receive, srtp, remote } = init;
+    this.id = id;
+    this.init = init;
+    this.port = port as EnginePort;
+    this.counts = counts;
+    this.#shared = parts;
+    this.#store = compiled?.source ?? null;
+    this.sendPayloadType = init.sendPayloadType;
+    this.ssrc = init.ssrc;
+    this.#bitsPerSecond = compiled?.bitsPerSecond ?? receive?.expectedBitsPerSecond ?? 0;
+    this.#srtpSender = srtp === null ? null : new SrtpSender(srtp.send, fastestCipher());
+    this.srtpReceiver = srtp === null ? null : new SrtpReceiver(srtp.receive, fastestCipher());
+    const { onDtmf } = init;
+    this.#dtmfReceiver = onDtmf === undefined ? null : createDtmfDetector(this.#clockRateHz(), onDtmf);
+    this.remote = parts.network.address(remote.host, remote.port);
+    this.#remoteRtcp = parts.network.address(remote.host, remote.rtcpPort ?? remote.port);
+    this.demuxStream = {
+      id,
+      port: this.port.id,
+      ownSsrc: init.ssrc >>> 0,
+      payloadTypes: payloadTypesOf(init),
+      silentMs: SOURCE_SILENT_MS[receive === null || receive.codec === null ? 'video' : 'audio'],
+      address: this.remote.index,
+      rtcpAddress: this.#remoteRtcp.index,
+      signaledSsrc: remote.ssrc,
+      remoteSsrc: null,
+      flowAddress: UNBOUND,
+      isGuessed: false,
+      candidate: null,
+    };
+    this.#quality = this.#newMeter();
+    this.#start(compiled, countsIndex);
+  }
+
+  #newMeter(): QualityMeter | null {
+    const { receive, series, onMos } = this.init;
+    if (receive === null) return null;
+    const { codec, expectedBitsPerSecond, expectedPacketsPerSecond } = receive;
+    const { table } = this.#shared;
+    return new QualityMeter({ table, row: this.id, series, codec, expectedBitsPerSecond, expectedPacketsPerSecond, onMos });
+  }
+
+  #start(compiled: CompiledScript<PayloadStore> | null, countsIndex: number): void {
+    const { pacer, table, rows, demux, nowMs } = this.#shared;
+    const { startAtMs, firstSequence, firstTimestamp, receive } = this.init;
+    demux.add(this.demuxStream, receive !== null);
+    rows.open(this.id, {
+      port: this.port.id,
+      counts: countsIndex,
+      ssrc: this.ssrc,
+      remote: this.remote.index,
+      sendType: this.sendPayloadType,
+      receiveType: receive?.payloadTypes[0] ?? -1,
+      dtmfType: this.init.dtmfPayloadType ?? -1,
+      isProtected: this.#srtpSender !== null,
+      isReceiving: receive !== null,
+    });
+    table.open(this.id, receive?.clockRateHz ?? this.#clockRateHz());
+    pacer.open(this.id, { compiled, group: this.port.id, startMs: startAtMs, firstSequence, firstTimestamp });
+    const beginMs = Math.max(nowMs(), startAtMs);
+    this.#quality?.begin(this.#intervalInputs(beginMs));
+    if (this.#quality !== null) this.#scheduleInterval(beginMs);
+    this.#scheduleReport(beginMs, true);
+    this.#shared.impairments[this.id] = null;
+    this.init.impairedLink?.watch(this);
+  }
+
+  onLinkChanged({ up, down }: ImpairedLink): void {
+    if (up === null && down === null && this.#impairment === null) return;
+    const { id, port } = this;
+    const { rows, impairments } = this.#shared;
+    const sendRtp: PacketDelivery = (packet, length) => port.rtpSocket.send(packet.head(length), this.remote);
+    const sendRtcp: PacketDelivery = (packet, length) => port.rtcpSocket.send(packet.head(length), this.#remoteRtcp);
+    this.#impairment ??= new StreamImpairment({ id, port, store: this.#store, sendRtp, sendRtcp }, this.#shared);
+    this.#impairment.up = up;
+    this.#impairment.down = down;
+    impairments[id] = this.#impairment;
+    rows.set(id, IS_UP_IMPAIRED, up === null ? 0 : 1);
+    rows.set(id, IS_DOWN_IMPAIRED, down === null ? 0 : 1);
+  }
+
+  // ---- sending ----
+
+  /** Sends a script packet with SRTP, which cannot use the stored payload directly. */
+  sendProtected(markerAndType: number, sequence: number, timestamp: number, store: PayloadStore, payload: number, dueMs: number): void {
+    this.#sendCopied(markerAndType, sequence, timestamp, store.bytes.subarray(store.offsets[payload], store.offsets[payload + 1]), dueMs);
+  }
+
+  #sendCopied(markerAndType: number, sequence: number, timestamp: number, payload: Uint8Array, dueMs: number): void {
+    const { bytes, view } = scratch;
+    bytes[0] = 0x80;
+    bytes[1] = markerAndType;
+    view.setUint16(2, sequence);
+    view.setInt32(4, timestamp);
+    view.setInt32(8, this.ssrc);
+    bytes.set(payload, RTP_HEADER_BYTES);
+    let length = RTP_HEADER_BYTES + payload.length;
+    if (this.#srtpSender !== null) length = this.#srtpSender.protect(bytes, 0, length);
+    const impairment = this.#impairment;
+    if (impairment?.up) impairment.rtpOut.carry(impairment.up, bytes, 0, length, dueMs);
+    else this.port.rtpSocket.send(scratch.head(length), this.remote);
+    const { rows } = this.#shared;
+    rows.add(this.id, PACKETS_SENT, 1);
+    rows.add(this.id, OCTETS_SENT, payload.length);
+    this.counts.packetsSent += 1;
+    this.counts.bytesSent += length + IP_UDP_BYTES;
+  }
+
+  /** Corrects the counts for a packet that could not be sent. */
+  uncountSent(code: string): void {
+    this.#shared.rows.add(this.id, PACKETS_SENT, -1);
+    this.counts.packetsSent -= 1;
+    this.counts.reject(`unsent-${code}`);
+  }
+
+  sendDtmf(digits: string, options: { readonly durationMs?: number; readonly gapMs?: number } = {}): number {
+    if (this.init.dtmfPayloadType === null) throw new Error('telephone-event was not negotiated');
+    const { pacer, network, nowMs } = this.#shared;
+    if (this.#hasSentBye) return nowMs();
+    const { script } = this.init;
+    const ptimeMs = script === null ? undefined : script.cycleMs / script.packets.length;
+    const clockRateHz = this.#clockRateHz();
+    const timestampAt = (atMs: number): number => pacer.timestampAt(this.id, atMs, clockRateHz);
+    const endMs = this.#digits.add(digits, { ...options, ptimeMs, clockRateHz, nowMs: nowMs(), timestampAt });
+    pacer.setQuiet(this.id, this.#digits.quietUntilMs);
+    pacer.wakeAt(this.id, this.#digits.nextMs);
+    network.wake();
+    return endMs;
+  }
+
+  /** Sends the DTMF packets that are due. */
+  sendDueDigits(nowMs: number): void {
+    const { pacer } = this.#shared;
+    for (const { timestamp, marker, payload } of this.#digits.takeDue(nowMs)) {
+      const markerAndType = (marker ? 0x80 : 0) | (this.init.dtmfPayloadType as number);
+      this.#sendCopied(markerAndType, pacer.takeSequence(this.id), timestamp, payload, nowMs);
+    }
+    pacer.wakeAt(this.id, this.#digits.nextMs);
+  }
+
+  // ---- receiving ----
+
+  acceptsPayloadType(payloadType: number): boolean {
+    return this.demuxStream.payloadTypes.includes(payloadType);
+  }
+
+  /** Counts an RTP packet with an outcome other than ACCEPTED. `wireBytes` includes the IP and UDP headers. */
+  receiveOther(outcome: number, atMs: number, wireBytes: number): void {
+    const { counts } = this;
+    const rejectionKind = REJECTION_KINDS.get(outcome);
+    if (rejectionKind !== undefined) counts.reject(rejectionKind);
+    if (outcome === DUPLICATE) counts.duplicates += 1;
+    if (outcome === REORDERED) counts.reordered += 1;
+    // A packet on probation is counted together with the one that validates it, assuming the same size.
+    const packets = outcome === VALIDATED ? 2 : outcome === REORDERED || outcome === RESTARTED ? 1 : 0;
+    counts.packetsReceived += packets;
+    counts.bytesReceived += packets * wireBytes;
+    this.#shared.rows.add(this.id, BYTES_RECEIVED, packets * wireBytes);
+    if (outcome === VALIDATED) this.#noteFirst(this.#shared.table.firstMs, atMs);
+  }
+
+  #noteFirst(firstMs: number, atMs: number): void {
+    if (this.#hasFirst) return;
+    this.#hasFirst = true;
+    this.counts.series.firstPacketMs.record(Math.max(0, firstMs - this.init.startAtMs));
+    this.init.onFirstPacket?.(Math.min(firstMs, atMs));
+  }
+
+  receiveDigit(payload: Uint8Array, timestamp: number): void {
+    if (this.#dtmfReceiver?.packet(payload, timestamp) === false) this.counts.reject('event');
+  }
+
+  /** `isProven` means that the sender's SSRC is that of this stream's incoming RTP. */
+  receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
+    if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
+    if (packet.type === 'bye') this.#peerReports.reset();
+    else if (this.#isSending && (packet.type === 'sr' || packet.type === 'rr')) this.#peerReports.record(atMs);
+    let roundTripMs: number | null = null;
+    if (packet.type === 'sr' && packet.ssrc === this.demuxStream.ownSsrc) roundTripMs = this.rtcp.onEchoedReport(packet, atMs);
+    else if (packet.type === 'sr') this.rtcp.onSenderReport(packet, atMs);
+    if ((packet.type === 'sr' || packet.type === 'rr') && packet.ssrc !== this.demuxStream.ownSsrc) {
+      for (const report of packet.reports)
+        if (report.ssrc === this.demuxStream.ownSsrc) {
+          this.counts.series.sentLossShare.record(report.fractionLost / 256);
+          roundTripMs = this.rtcp.onReportBlock(report, atMs) ?? roundTripMs;
+        }
+    }
+    if (roundTripMs !== null) this.counts.series.roundTripMs.record(roundTripMs);
+  }
+
+  // ---- periodic tasks ----
+
+  endInterval(atMs: number): void {
+    this.#quality?.end(this.#intervalInputs(atMs));
+    this.#scheduleInterval(atMs);
+  }
+
+  #scheduleInterval(nowMs: number): void {
+    const { tasks, intervalMs } = this.#shared;
+    const { startAtMs } = this.init;
+    const passed = Math.floor((nowMs - startAtMs) / intervalMs + 1e-6);
+    tasks.insert(this.id * 2, startAtMs + (passed + 1) * intervalMs);
+  }
+
+  #intervalInputs(atMs: number): IntervalInputs {
+    const socketDrops = this.port.rtpSocket.drops();
+    return {
+      atMs,
+      bytes: this.#shared.rows.get(this.id, BYTES_RECEIVED),
+      socketDrops,
+      roundTripMs: this.rtcp.roundTripMs,
+      rtcpOverdueMs: this.#peerReports.overdueMs(atMs),
+    };
+  }
+
+  sendReport(nowMs: number): void {
+    this.#sendRtcp(this.rtcp.report(this.#reportInputs(nowMs)));
+    this.#scheduleReport(nowMs, false);
+  }
+
+  #scheduleReport(nowMs: number, isFirst: boolean): void {
+    const { tasks, rtcpIntervalMs, random } = this.#shared;
+    tasks.insert(this.id * 2 + 1, nowMs + rtcpDelayMs(rtcpIntervalMs, this.#bitsPerSecond, isFirst, random()));
+  }
+
+  #sendRtcp(bytes: Uint8Array): void {
+    scratch.bytes.set(bytes);
+    const length = this.#srtpSender?.protectRtcp(scratch.bytes, 0, bytes.length) ?? bytes.length;
+    const impairment = this.#impairment;
+    // A BYE bypasses the impaired link, because its port may close immediately afterwards.
+    if (impairment?.up && !this.#hasSentBye) impairment.rtcpOut.carry(impairment.up, scratch.bytes, 0, length, this.#shared.nowMs());
+    else this.port.rtcpSocket.send(scratch.head(length), this.#remoteRtcp);
+  }
+
+  #reportInputs(nowMs: number): RtcpReportInputs {
+    const { table, rows, pacer } = this.#shared;
+    const { remoteSsrc } = this.demuxStream;
+    const { id } = this;
+    return {
+      nowMs,
+      ssrc: this.ssrc,
+      cname: this.init.cname,
+      rtpTimestamp: pacer.timestampAt(id, nowMs, this.#clockRateHz()),
+      packetsSent: rows.get(id, PACKETS_SENT),
+      octetsSent: rows.get(id, OCTETS_SENT),
+      received:
+        remoteSsrc === null || !table.isValid(id)
+          ? null
+          : {
+              ssrc: remoteSsrc,
+              expected: table.expected(id),
+              received: table.received(id) + table.duplicates(id),
+              highestSequence: table.highestSequence(id),
+              jitterTicks: table.jitterTicks(id),
+            },
+    };
+  }
+
+  #clockRateHz(): number {
+    return this.init.script?.clockRateHz ?? this.init.receive?.clockRateHz ?? 8000;
+  }
+
+  // ---- owner controls ----
+
+  setSending(isSending: boolean): void {
+    if (!this.#isOpen) return;
+    this.#isSending = isSending;
+    if (!isSending) this.#peerReports.reset();
+    this.#shared.pacer.setSending(this.id, isSending, this.#shared.nowMs());
+    this.#shared.network.wake();
+  }
+
+  #isReceiving(): boolean {
+    return this.#shared.rows.get(this.id, IS_RECEIVING) === 1;
+  }
+
+  setReceiving(isReceiving: boolean): void {
+    if (!this.#isOpen || this.init.receive === null || isReceiving === this.#isReceiving()) return;
+    const { table, rows, tasks, nowMs } = this.#shared;
+    const atMs = Math.max(nowMs(), this.init.startAtMs);
+    rows.set(this.id, IS_RECEIVING, isReceiving ? 1 : 0);
+    if (!isReceiving) {
+      this.#quality?.endEarly(this.#intervalInputs(atMs));
+      tasks.remove(this.id * 2);
+      return;
+    }
+    table.restart(this.id);
+    this.#quality?.begin(this.#intervalInputs(atMs));
+    this.#scheduleInterval(atMs);
+  }
+
+  retarget({ host, port, rtcpPort, ssrc }: RemoteMedia): void {
+    if (!this.#isOpen) return;
+    const { network, demux, rows } = this.#shared;
+    const { demuxStream } = this;
+    const remote = network.address(host, port);
+    const remoteRtcp = network.address(host, rtcpPort ?? port);
+    const isSame = remote === this.remote && remoteRtcp === this.#remoteRtcp && ssrc === demuxStream.signaledSsrc;
+    if (isSame) return;
+    demux.remove(demuxStream);
+    this.remote = remote;
+    rows.set(this.id, REMOTE, remote.index);
+    this.#remoteRtcp = remoteRtcp;
+    this.#peerReports.reset();
+    demuxStream.address = remote.index;
+    demuxStream.rtcpAddress = remoteRtcp.index;
+    demuxStream.signaledSsrc = ssrc;
+    demux.add(demuxStream, this.init.receive !== null);
+  }
+
+  setReceiveFormat(receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null): void {
+    const before = this.init.receive;
+    if (!this.#isOpen || before === null) return;
+    const { rows, table } = this.#shared;
+    // The previous DTMF payload type is kept, because digits may still be queued.
+    this.init = { ...this.init, receive, dtmfPayloadType: dtmfPayloadType ?? this.init.dtmfPayloadType };
+    this.demuxStream.payloadTypes = payloadTypesOf(this.init);
+    rows.set(this.id, RECEIVE_TYPE, receive.payloadTypes[0] ?? -1);
+    rows.set(this.id, DTMF_TYPE, this.init.dtmfPayloadType ?? -1);
+    if (receive.codec === before.codec && receive.clockRateHz === before.clockRateHz) return;
+    const wasReceiving = this.#isReceiving();
+    this.setReceiving(false);
+    table.open(this.id, receive.clockRateHz);
+    this.#quality = this.#newMeter();
+    this.setReceiving(wasReceiving);
+  }
+
+  sendKeyframe(): void {
+    if (this.#isOpen && this.init.script?.beginsWithKeyframe === true) this.#shared.pacer.rewind(this.id);
+  }
+
+  sendBye(): void {
+    if (!this.#isOpen || this.#hasSentBye) return;
+    const { pacer, tasks, nowMs, table } = this.#shared;
+    const silentMs = this.#isReceiving() ? table.silentMs(this.id, nowMs()) : 0;
+    if (silentMs >= LAST_SILENCE_MS) this.counts.series.gapMs.record(silentMs);
+    pacer.close(this.id);
+    tasks.remove(this.id * 2 + 1);
+    this.#hasSentBye = true;
+    this.#impairment?.endSending();
+    if (this.init.impairedLink?.isCut !== true) this.#sendRtcp(this.rtcp.bye(this.#reportInputs(nowMs())));
+  }
+
+  markLost(forMsMax?: number): void {
+    if (this.#isOpen && this.#isReceiving()) this.#quality?.markLost(forMsMax);
+  }
+
+  totals(): MediaTotals {
+    const { table, rows } = this.#shared;
+    const { id } = this;
+    const packetsReceived = table.received(id);
+    const packetsExpected = table.expected(id);
+    return {
+      packetsSent: rows.get(id, PACKETS_SENT),
+      packetsReceived,
+      packetsExpected,
+      lost: Math.max(0, packetsExpected - packetsReceived),
+      reordered: table.reordered(id),
+      duplicates: table.duplicates(id),
+      jitterMs: table.jitterMs(id),
+      roundTripMs: this.rtcp.roundTripMs,
+      mosMin: this.#quality?.mosMin ?? null,
+    };
+  }
+
+  close(): MediaTotals {
+    if (this.#lastTotals !== null) return this.#lastTotals;
+    const nowMs = this.#shared.nowMs();
+    this.#dtmfReceiver?.flush();
+    if (this.#isReceiving()) this.#quality?.endEarly(this.#intervalInputs(nowMs));
+    this.sendBye();
+    this.#lastTotals = this.totals();
+    this.#isOpen = false;
+    this.init.impairedLink?.unwatch(this);
+    this.#impairment?.close();
+    this.#shared.removeStream(this);
+    return this.#lastTotals;
+  }
+}

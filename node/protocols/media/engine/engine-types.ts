@@ -1,0 +1,177 @@
+// Public interface of the packet engine: ports, streams and their measurements. A stream is the media of one m-line in
+// both directions, with its RTCP. engine.ts implements it, and hides batching, timer wheels and arenas from the
+// endpoint types. Each worker process has one engine, shared by all groups.
+
+import type { SrtpKey } from '../codec/srtp.ts';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { PacketNetwork } from '../packet-batch.ts';
+import type { PacketScript } from '../packet-script.ts';
+import type { NetAddress } from '../udp/udp.ts';
+
+export type { SrtpKey } from '../codec/srtp.ts';
+
+export interface MediaPort {
+  readonly rtp: NetAddress;
+  /** Same as `rtp` when multiplexed (RFC 5761). */
+  readonly rtcp: NetAddress;
+  /** Describes the last RTP sender that matched no stream, or returns null. */
+  readonly describeUnknownSender: () => string | null;
+  readonly close: () => void;
+}
+
+export interface MediaPortInit {
+  /** Local IP literal. */
+  readonly host: string;
+  /** RTCP shares the RTP port. Otherwise the pair is an even port and the next one (RFC 3550, 11). */
+  readonly isMuxed: boolean;
+  /** 0 or absent picks any free port. */
+  readonly port?: number;
+}
+
+export interface RemoteMedia {
+  readonly host: string;
+  readonly port: number;
+  /** Null if RTCP is multiplexed on the RTP port. */
+  readonly rtcpPort: number | null;
+  /** The SSRC signaled in SDP (a=ssrc), if any. It lets many streams share one address pair. */
+  readonly ssrc: number | null;
+}
+
+export interface MediaStreamInit {
+  /**
+   * May be shared by many streams. Incoming packets are matched by remote address and then by SSRC (the signaled one,
+   * or the local one if the peer echoes).
+   */
+  readonly port: MediaPort;
+  readonly remote: RemoteMedia;
+  /** The SSRC, initial sequence number and initial timestamp must be random (RFC 3550, 5.1). */
+  readonly ssrc: number;
+  readonly firstSequence: number;
+  readonly firstTimestamp: number;
+  readonly cname: string;
+  /** Null for a receive-only stream. */
+  readonly script: PacketScript | null;
+  readonly sendPayloadType: number;
+  /** Clock time of the script's first packet. All others are scheduled relative to it. */
+  readonly startAtMs: number;
+  /** If null, incoming RTP is rejected as coming from an unknown sender. */
+  readonly receive: {
+    readonly payloadTypes: readonly number[];
+    readonly clockRateHz: number;
+    /** Selects the E-model's Ie and Bpl. Null disables MOS (video). */
+    readonly codec: string | null;
+    /** Expected incoming bitrate on the wire, or null if unknown. */
+    readonly expectedBitsPerSecond: number | null;
+    /**
+     * Expected packet rate. Set it if the peer may packetize the same audio differently; headers are then excluded from
+     * the bitrate comparison.
+     */
+    readonly expectedPacketsPerSecond?: number | undefined;
+  } | null;
+  /** Payload type of telephone-event (RFC 4733), or null if not negotiated. */
+  readonly dtmfPayloadType: number | null;
+  readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
+  readonly series: MediaSeries;
+  /** The impaired link of the endpoint that owns the stream. */
+  readonly impairedLink?: ImpairedLink | undefined;
+  /** Called once, for the first valid packet. */
+  readonly onFirstPacket?: (atMs: number) => void;
+  /** Called with each value recorded in `series.mos`. */
+  readonly onMos?: (mos: number) => void;
+  readonly onDtmf?: (digit: string, durationMs: number) => void;
+}
+
+export interface MediaStream {
+  /** Pauses or resumes sending, for hold and mute. The script resumes where it would have been. */
+  readonly setSending: (isSending: boolean) => void;
+  /** While off (hold), incoming packets are neither measured nor expected. */
+  readonly setReceiving: (isReceiving: boolean) => void;
+  /** Changes the remote address, as after a re-INVITE. */
+  readonly retarget: (remote: RemoteMedia) => void;
+  /**
+   * Applies a renegotiated receive format or DTMF payload type. Sending is unaffected. Has no effect on a stream opened
+   * without `receive`.
+   */
+  readonly setReceiveFormat: (receive: NonNullable<MediaStreamInit['receive']>, dtmfPayloadType: number | null) => void;
+  /** Makes the next frame a keyframe, if the script is known to have one. */
+  readonly sendKeyframe: () => void;
+  /**
+   * Sends the digits 0-9 * # A-D and returns the clock time at which the last one ends. Audio packets are suppressed
+   * meanwhile, as RFC 4733 specifies.
+   */
+  readonly sendDtmf: (digits: string, options?: { readonly durationMs?: number; readonly gapMs?: number }) => number;
+  /** Sends an RTCP BYE and nothing after it (RFC 3550, 6.3.7). Incoming packets are measured until `close`. */
+  readonly sendBye: () => void;
+  /** Treats the current silence as an outage. Its intervals get a MOS, going back at most `forMsMax`. */
+  readonly markLost: (forMsMax?: number) => void;
+  readonly totals: () => MediaTotals;
+  /** Sends an RTCP BYE unless `sendBye` has, records the final partial interval, and removes the stream. */
+  readonly close: () => MediaTotals;
+}
+
+/** Totals since the stream opened. */
+export interface MediaTotals {
+  readonly packetsSent: number;
+  readonly packetsReceived: number;
+  /** Derived from extended sequence numbers. Duplicates count as received only once (RFC 3550, A.3). */
+  readonly packetsExpected: number;
+  readonly lost: number;
+  readonly reordered: number;
+  readonly duplicates: number;
+  /** Interarrival jitter (RFC 3550, A.8). */
+  readonly jitterMs: number;
+  readonly roundTripMs: number | null;
+  readonly mosMin: number | null;
+}
+
+type Trend = { record(value: number): void };
+type Counter = { add(n: number): void };
+type Rate = { add(pass: boolean, count?: number): void };
+
+/** The series that receive a stream's measurements. Created once per group and media kind (protocols/media/metrics.ts). */
+export interface MediaSeries {
+  readonly packetsSent: Counter;
+  readonly packetsReceived: Counter;
+  readonly bytesSent: Counter;
+  readonly bytesReceived: Counter;
+  /** One sample per expected packet, true if it was lost. */
+  readonly lost: Rate;
+  /** One value per stream and interval. */
+  readonly lossShare: Trend;
+  readonly sentLossShare: Trend;
+  readonly jitterMs: Trend;
+  readonly roundTripMs: Trend;
+  readonly mos: Trend;
+  /** Received bitrate as a fraction of the expected bitrate. */
+  readonly bitrateShare: Trend;
+  /** Gaps between packets that exceed both three packet times and 60 ms. */
+  readonly gapMs: Trend;
+  readonly firstPacketMs: Trend;
+  /** How late outgoing packets were sent. This measures the generator, not the target. */
+  readonly sendLatenessMs: Trend;
+  readonly reordered: Counter;
+  readonly duplicates: Counter;
+  /** Counts unusable packets by kind: version, truncated, stranger, payload-type, ssrc, auth, rtcp and others. */
+  readonly rejected: (kind: string, count: number) => void;
+}
+
+export interface MediaEngineInit {
+  readonly nowMs: () => number;
+  readonly network: PacketNetwork;
+  readonly random: () => number;
+  /** Each stream yields one value of each quality metric per interval. */
+  readonly qualityIntervalMs?: number;
+  /** Minimum mean interval between a stream's RTCP reports. Defaults to 5,000 (RFC 3550, 6.2). */
+  readonly rtcpIntervalMs?: number;
+  readonly health: { readonly taint: (reason: string) => void; readonly socketDrops: (count: number) => void };
+}
+
+export interface MediaEngine {
+  readonly network: PacketNetwork;
+  readonly openPort: (init: MediaPortInit) => Promise<MediaPort>;
+  readonly openStream: (init: MediaStreamInit) => MediaStream;
+  /** Updates the series. Called before every metrics delta. */
+  readonly flush: () => void;
+  readonly streamCount: () => number;
+  readonly close: () => void;
+}

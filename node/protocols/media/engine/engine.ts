@@ -1,0 +1,383 @@
+// The packet engine: thousands of RTP streams on a few sockets, paced by one timer wheel and measured per packet. It
+// receives each packet from the network and connects the parts: protocols/media/pacer.ts schedules sending, protocols/media/demux.ts finds the stream,
+// protocols/media/receive-stats.ts updates its statistics, and engine-stream.ts holds the rest of its state.
+//
+// It taints the run if media is sent late, skipped, fails to send or is dropped at a local socket, because the
+// measurements then reflect the generator instead of the target.
+
+import { parseRtcp } from '../codec/rtcp.ts';
+import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
+import { DelayLine } from '../delay-line.ts';
+import { Demux, type DemuxStream } from '../demux.ts';
+import type { StreamImpairment } from './engine-impairment.ts';
+import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
+import {
+  BYTES_RECEIVED,
+  COUNTS,
+  DTMF_TYPE,
+  IS_DOWN_IMPAIRED,
+  IS_PROTECTED,
+  IS_RECEIVING,
+  IS_UP_IMPAIRED,
+  OCTETS_SENT,
+  PACKETS_SENT,
+  PORT,
+  RECEIVE_TYPE,
+  REMOTE,
+  ROW_INTS,
+  SEND_TYPE,
+  SSRC,
+  StreamRows,
+} from './engine-rows.ts';
+import { type EngineShared, EngineStream } from './engine-stream.ts';
+import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
+import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
+import { type CompiledScript, compileScript, Pacer } from '../pacer.ts';
+import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
+import type { PacketScript } from '../packet-script.ts';
+import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
+import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
+import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
+import { IndexedTimerWheel } from './wheel.ts';
+
+/** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */
+const COMFORT_NOISE = 13;
+const INTERVAL_MS = 5_000;
+/** How far ahead the wheel of periodic tasks is searched. These tasks may run slightly late. */
+const TASK_HORIZON_MS = 50;
+/**
+ * If 5% of one second's packets are this late, receivers notice the generator's scheduling, because a packet leaves
+ * together with the next one. A single 30 ms stall (garbage collection, a busy shared core) affects 3% and shows only
+ * in sip_rtp_send_lateness, whereas a saturated core delays most packets.
+ */
+export const LATENESS_P95_MS_MAX = 20;
+
+class Engine implements MediaEngine, PacketSink {
+  readonly network: PacketNetwork;
+  readonly #init: MediaEngineInit;
+  readonly #shared: EngineShared;
+  readonly #pacer: Pacer<PayloadStore>;
+  readonly #table = new ReceiveTable();
+  readonly #demux = new Demux((stream) => this.#table.lastArrivalMs(stream));
+  readonly #tasks: IndexedTimerWheel;
+  readonly #received: Uint8Array;
+  readonly #view: DataView;
+  readonly #lateness = new LatenessMeter();
+  readonly #rows = new StreamRows();
+  /** Index of each series in `#counts`. */
+  readonly #countsOf = new Map<MediaSeries, number>();
+  readonly #counts: SeriesCounts[] = [];
+  /** Weakly keyed by script, which all streams of a group share, so an entry is freed with its group. */
+  readonly #scripts = new WeakMap<PacketScript, CompiledScript<PayloadStore>>();
+  readonly #streams: (EngineStream | undefined)[] = [];
+  readonly #impairments: (StreamImpairment | null)[] = [];
+  readonly #freeStreams: number[] = [];
+  readonly #ports: (EnginePort | undefined)[] = [];
+  readonly #freePorts: number[] = [];
+  readonly #leaveTurns: () => void;
+  #streamCount = 0;
+  #skipped = 0;
+  #socketDrops: number;
+  #nowMs: number;
+
+  constructor(init: MediaEngineInit) {
+    const { nowMs, network, random } = init;
+    this.#init = init;
+    this.network = network;
+    this.#nowMs = nowMs();
+    this.#pacer = new Pacer(this.#nowMs, {
+      packet: (stream, compiled, packet, sequence, timestamp, lateMs) =>
+        this.#sendPacket(stream, compiled, packet, sequence, timestamp, lateMs),
+      wake: (stream, dueNowMs) => this.#streams[stream]?.sendDueDigits(dueNowMs),
+      skipped: (count) => {
+        this.#skipped += count;
+      },
+    });
+    this.#tasks = new IndexedTimerWheel(this.#nowMs);
+    this.#received = network.received;
+    this.#view = new DataView(this.#received.buffer, this.#received.byteOffset, this.#received.byteLength);
+    this.#socketDrops = network.counters().receiveDrops;
+    this.#shared = {
+      nowMs,
+      random,
+      network,
+      pacer: this.#pacer,
+      table: this.#table,
+      rows: this.#rows,
+      demux: this.#demux,
+      tasks: this.#tasks,
+      intervalMs: init.qualityIntervalMs ?? INTERVAL_MS,
+      rtcpIntervalMs: init.rtcpIntervalMs ?? RTCP_INTERVAL_MS,
+      line: new DelayLine(network, nowMs),
+      impairments: this.#impairments,
+      rtpArrived: (id, { bytes, view }, length, atMs) => {
+        if (this.#rows.get(id, IS_RECEIVING) === 1) this.#receiveRtp(id, bytes, view, 0, length, atMs);
+      },
+      rtcpArrived: (port, bytes, from, atMs) => this.#receiveRtcp(port, bytes, from, atMs),
+      removeStream: (stream) => this.#removeStream(stream),
+    };
+    network.setSink(this);
+    this.#leaveTurns = network.addTask((turnMs) => this.#pace(turnMs));
+  }
+
+  async openPort(init: MediaPortInit): Promise<MediaPort> {
+    const id = this.#freePorts.pop() ?? this.#ports.push(undefined) - 1;
+    try {
+      const port = await openEnginePort(this.network, id, init, (closing) => this.#closePort(closing));
+      this.#ports[id] = port;
+      return port;
+    } catch (error) {
+      this.#freePorts.push(id);
+      throw error;
+    }
+  }
+
+  #closePort(port: EnginePort): void {
+    for (const stream of this.#streams) if (stream?.port === port) stream.close();
+    this.#ports[port.id] = undefined;
+    this.#freePorts.push(port.id);
+  }
+
+  openStream(init: MediaStreamInit): MediaStream {
+    const { script, series } = init;
+    const port = init.port as EnginePort;
+    if (!port.isOpen) throw new Error('the media port is closed');
+    let countsIndex = this.#countsOf.get(series);
+    if (countsIndex === undefined) {
+      countsIndex = this.#counts.push(new SeriesCounts(series)) - 1;
+      this.#countsOf.set(series, countsIndex);
+    }
+    const counts = this.#counts[countsIndex] as SeriesCounts;
+    port.counts = counts;
+    const compiled = script === null ? null : this.#compiled(script);
+    const id = this.#freeStreams.pop() ?? this.#streams.push(undefined) - 1;
+    const stream = new EngineStream(id, init, counts, countsIndex, compiled, this.#shared);
+    this.#streams[id] = stream;
+    this.#streamCount += 1;
+    this.network.wake();
+    return stream;
+  }
+
+  #compiled(script: PacketScript): CompiledScript<PayloadStore> {
+    let compiled = this.#scripts.get(script);
+    if (compiled === undefined) {
+      compiled = compileScript(script, this.network.storePayloads(script.packets.map(({ payload }) => payload)));
+      this.#scripts.set(script, compiled);
+    }
+    return compiled;
+  }
+
+  #removeStream(stream: EngineStream): void {
+    const { id } = stream;
+    this.#pacer.close(id);
+    this.#tasks.remove(id * 2);
+    this.#tasks.remove(id * 2 + 1);
+    this.#demux.remove(stream.demuxStream);
+    this.#streams[id] = undefined;
+    this.#impairments[id] = null;
+    this.#freeStreams.push(id);
+    this.#streamCount -= 1;
+  }
+
+  #pace(nowMs: number): number {
+    this.#nowMs = nowMs;
+    const nextMs = this.#pacer.advance(nowMs);
+    this.#tasks.advance(nowMs, this.#runTask);
+    return Math.min(nextMs, this.#tasks.quietUntilMs(TASK_HORIZON_MS));
+  }
+
+  readonly #runTask = (entry: number, dueMs: number): void => {
+    const stream = this.#streams[entry >> 1];
+    if ((entry & 1) === 0) stream?.endInterval(dueMs);
+    else stream?.sendReport(this.#nowMs);
+  };
+
+  #sendPacket(
+    id: number,
+    { source, markers }: CompiledScript<PayloadStore>,
+    packet: number,
+    sequence: number,
+    timestamp: number,
+    lateMs: number,
+  ): void {
+    const row = this.#rows.ints;
+    const at = id * ROW_INTS;
+    const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
+    const markerAndType = (markers[packet] as number) | (row[at + SEND_TYPE] as number);
+    this.#lateness.add(lateMs);
+    counts.series.sendLatenessMs.record(lateMs);
+    if (row[at + IS_PROTECTED] === 1)
+      return (this.#streams[id] as EngineStream).sendProtected(markerAndType, sequence, timestamp, source, packet, this.#nowMs - lateMs);
+    const octets = (source.offsets[packet + 1] as number) - (source.offsets[packet] as number);
+    row[at + PACKETS_SENT] = (row[at + PACKETS_SENT] as number) + 1;
+    row[at + OCTETS_SENT] = (row[at + OCTETS_SENT] as number) + octets;
+    counts.packetsSent += 1;
+    counts.bytesSent += octets + RTP_HEADER_BYTES + IP_UDP_BYTES;
+    if (row[at + IS_UP_IMPAIRED] === 1) {
+      const impairment = this.#impairments[id] as StreamImpairment;
+      return impairment.sendStored(markerAndType, sequence, timestamp, packet, octets + RTP_HEADER_BYTES, this.#nowMs - lateMs);
+    }
+    const { rtpSocket } = this.#ports[row[at + PORT] as number] as EnginePort;
+    rtpSocket.push(markerAndType, sequence, timestamp, row[at + SSRC] as number, source, packet, row[at + REMOTE] as number, id);
+  }
+
+  unsent(id: number, code: string): void {
+    this.#streams[id]?.uncountSent(code);
+    this.#init.health.taint('media could not be sent');
+  }
+
+  packet(tag: number, offset: number, length: number, from: number, atMs: number): void {
+    const port = this.#ports[portOfTag(tag)];
+    if (port === undefined) return;
+    if (length < RTP_HEADER_BYTES && !(length >= 8 && isRtcp(this.#received[offset + 1] as number))) {
+      port.counts?.reject(length > 0 && (this.#received[offset] as number) >> 6 !== 2 ? 'version' : 'truncated');
+      return;
+    }
+    if (isRtcpTag(tag) || (port.isMuxed && isRtcp(this.#received[offset + 1] as number))) {
+      this.#routeRtcp(port, offset, length, from, atMs);
+      return;
+    }
+    const ssrc = this.#view.getInt32(offset + 8);
+    let id = this.#demux.flows.find(port.id, from, ssrc);
+    if (id < 0) id = this.#learn(port, offset, from, ssrc, atMs);
+    if (id < 0 || this.#rows.get(id, IS_RECEIVING) === 0) return;
+    if (this.#rows.get(id, IS_DOWN_IMPAIRED) === 1) this.#divertRtp(id, offset, length, atMs);
+    else this.#receiveRtp(id, this.#received, this.#view, offset, length, atMs);
+  }
+
+  #divertRtp(id: number, offset: number, length: number, atMs: number): void {
+    const impairment = this.#impairments[id] as StreamImpairment;
+    const firstWord = this.#view.getInt32(offset);
+    const isDigit = ((firstWord >> 16) & 0x7f) === this.#rows.get(id, DTMF_TYPE);
+    const isHeaderEnough = firstWord >>> 24 === 0x80 && !isDigit && this.#rows.get(id, IS_PROTECTED) === 0;
+    if (isHeaderEnough) impairment.receiveHeader(firstWord, this.#view.getInt32(offset + 4), length, atMs);
+    else impairment.rtpIn.carry(impairment.down as ImpairedDirection, this.#received, offset, offset + length, atMs);
+  }
+
+  #receiveRtp(id: number, bytes: Uint8Array, view: DataView, offset: number, wireLength: number, atMs: number): void {
+    const row = this.#rows.ints;
+    const at = id * ROW_INTS;
+    const counts = this.#counts[row[at + COUNTS] as number] as SeriesCounts;
+    let length = wireLength;
+    if (row[at + IS_PROTECTED] === 1) {
+      length = this.#streams[id]?.srtpReceiver?.unprotect(bytes, offset, wireLength) ?? -1;
+      if (length < 0) return counts.reject('auth');
+    }
+    let payloadStart = offset + RTP_HEADER_BYTES;
+    let payloadEnd = offset + length;
+    if (bytes[offset] !== 0x80) {
+      payloadStart = rtpPayloadStart(bytes, offset, payloadEnd);
+      if (payloadStart < 0) return counts.reject(payloadStart === RTP_VERSION ? 'version' : 'truncated');
+      payloadEnd = rtpPayloadEnd(bytes, offset, payloadStart, payloadEnd);
+      if (payloadEnd < 0) return counts.reject('padding');
+    }
+    const payloadType = (bytes[offset + 1] as number) & 0x7f;
+    const isDigit = payloadType === row[at + DTMF_TYPE];
+    const timestamp = view.getInt32(offset + 4);
+    const isOther = payloadType !== row[at + RECEIVE_TYPE] && this.#streams[id]?.acceptsPayloadType(payloadType) !== true;
+    if (isOther) {
+      const isValid = this.#table.isValid(id);
+      if (!isValid || payloadType !== COMFORT_NOISE) counts.reject('payload-type');
+      // It still uses a sequence number, so it must not count as lost (RFC 3550, A.3).
+      if (!isValid) return;
+    }
+    const outcome = this.#table.receive(id, view.getUint16(offset + 2), timestamp, atMs, !isDigit && !isOther);
+    const wireBytes = wireLength + IP_UDP_BYTES;
+    if (outcome === ACCEPTED) {
+      counts.packetsReceived += 1;
+      counts.bytesReceived += wireBytes;
+      row[at + BYTES_RECEIVED] = (row[at + BYTES_RECEIVED] as number) + wireBytes;
+      if (this.#table.gapMs > 0) counts.series.gapMs.record(this.#table.gapMs);
+    } else this.#streams[id]?.receiveOther(outcome, atMs, wireBytes);
+    if (isDigit && outcome !== DUPLICATE) this.#streams[id]?.receiveDigit(bytes.subarray(payloadStart, payloadEnd), timestamp);
+  }
+
+  /** Finds the stream for a packet with no cached flow. Returns -1 after counting the reason if there is none. */
+  #learn(port: EnginePort, offset: number, from: number, ssrc: number, atMs: number): number {
+    if ((this.#received[offset] as number) >> 6 !== 2) {
+      port.counts?.reject('version');
+      return -1;
+    }
+    const demux = this.#demux;
+    const id = demux.learn(port.id, from, ssrc >>> 0, (this.#received[offset + 1] as number) & 0x7f, atMs);
+    if (id < 0) {
+      port.counts?.reject(demux.dropReason);
+      if (demux.dropReason === 'stranger') port.unknownSenderIndex = from;
+    } else if (demux.isChanged) {
+      this.#streams[id]?.counts.reject('ssrc-change');
+      this.#table.restart(id);
+    }
+    return id;
+  }
+
+  #routeRtcp(port: EnginePort, offset: number, length: number, from: number, atMs: number): void {
+    if (length < 8) return port.counts?.reject('rtcp');
+    const stream =
+      this.#demux.findByRtcpSender(port.id, from, this.#view.getUint32(offset + 4)) ?? this.#firstReportedOn(port, offset, length);
+    const impairment = stream === undefined ? null : this.#impairments[stream.id];
+    if (impairment?.down) impairment.rtcpIn.carry(impairment.down, this.#received, offset, offset + length, atMs, from);
+    else this.#receiveRtcp(port, this.#received.slice(offset, offset + length), from, atMs);
+  }
+
+  /** A peer that sends no RTP can be identified only by the SSRC in its receiver report. */
+  #firstReportedOn(port: EnginePort, offset: number, length: number): DemuxStream | undefined {
+    return length < 12 ? undefined : this.#demux.byOwnSsrc(port.id, this.#view.getUint32(offset + 8));
+  }
+
+  /** Takes a copy, because callbacks may access it later. */
+  #receiveRtcp(port: EnginePort, copy: Uint8Array, from: number, atMs: number): void {
+    let bytes = copy;
+    const sender = new DataView(copy.buffer, copy.byteOffset).getUint32(4);
+    const reporter = this.#demux.findByRtcpSender(port.id, from, sender);
+    const reporting = reporter === undefined ? undefined : this.#streams[reporter.id];
+    if (reporting?.srtpReceiver) {
+      const opened = reporting.srtpReceiver.unprotectRtcp(bytes, 0, bytes.length);
+      if (opened < 0) return reporting.counts.reject('auth');
+      bytes = bytes.subarray(0, opened);
+    }
+    const parsed = parseRtcp(bytes);
+    const counts = reporting?.counts ?? port.counts;
+    if (!parsed.ok) return counts?.reject('rtcp');
+    const concerned = new Set<DemuxStream>(reporter === undefined ? [] : [reporter]);
+    for (const packet of parsed.packets) {
+      if (packet.type !== 'sr' && packet.type !== 'rr') continue;
+      for (const { ssrc } of packet.reports) {
+        const own = this.#demux.byOwnSsrc(port.id, ssrc);
+        if (own !== undefined) concerned.add(own);
+      }
+    }
+    if (concerned.size === 0) return counts?.reject('rtcp-stranger');
+    for (const { id, remoteSsrc } of concerned)
+      for (const packet of parsed.packets) this.#streams[id]?.receiveRtcp(packet, from, remoteSsrc === sender, atMs);
+  }
+
+  flush(): void {
+    const { health, network } = this.#init;
+    for (const counts of this.#counts) counts.flush();
+    if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
+    if (this.#skipped > 0) health.taint('media skipped: it was more than 200 ms late');
+    this.#skipped = 0;
+    const taint = this.#shared.line.takeTaint();
+    if (taint !== null) health.taint(taint);
+    const { receiveDrops } = network.counters();
+    if (receiveDrops > this.#socketDrops) health.socketDrops(receiveDrops - this.#socketDrops);
+    this.#socketDrops = receiveDrops;
+  }
+
+  streamCount(): number {
+    return this.#streamCount;
+  }
+
+  close(): void {
+    for (const stream of this.#streams) stream?.close();
+    this.flush();
+    for (const port of this.#ports) port?.close();
+    this.#shared.line.close();
+    this.#leaveTurns();
+  }
+}
+
+/** Creates an engine. A network can have only one at a time, because the engine receives the packets of all engine sockets. */
+export function createMediaEngine(init: MediaEngineInit): MediaEngine {
+  return new Engine(init);
+}

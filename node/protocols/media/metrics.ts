@@ -1,0 +1,85 @@
+// RTP metrics common to the endpoint types with media, each under its own prefix. `mediaMetrics` declares them, and
+// `createMediaSeries` resolves the series once per group and media kind. Quality metrics have one value per stream and
+// five-second interval, and use kernel timestamps.
+
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+import type { MediaSeries } from './engine/engine-types.ts';
+
+const MEDIA = ['media'];
+
+/** The `rtp` type does not repeat "rtp" in its metric names. */
+const rtpPrefix = (prefix: string): string => (prefix === 'rtp' ? prefix : `${prefix}_rtp`);
+
+/** `prefix` is the endpoint type's prefix, such as `sip` in sip_mos. */
+export function mediaMetrics(prefix: string): MetricDeclaration[] {
+  const rtp = rtpPrefix(prefix);
+  const metrics: MetricDeclaration[] = [
+    { name: `${prefix}_mos`, kind: 'trend', unit: 'mos', help: 'mean opinion score from the E-model (G.107), per stream and interval' },
+    { name: `${rtp}_lost`, kind: 'rate', unit: 'percent', help: 'rate of expected packets that never arrived' },
+    { name: `${rtp}_loss`, kind: 'trend', unit: 'percent', help: 'packet loss per stream and interval' },
+    {
+      name: `${rtp}_sent_loss`,
+      kind: 'trend',
+      unit: 'percent',
+      help: 'loss of sent packets since the previous RTCP report, as reported by the peer',
+    },
+    { name: `${rtp}_jitter`, kind: 'trend', unit: 'ms', help: "interarrival jitter (RFC 3550, A.8) at the end of each stream's interval" },
+    { name: `${rtp}_rtt`, kind: 'trend', unit: 'ms', help: 'round-trip time, from RTCP reports' },
+    {
+      name: `${rtp}_bitrate`,
+      kind: 'trend',
+      unit: 'percent',
+      percentScale: 'factor',
+      help: 'received bitrate relative to the expected bitrate, per stream and interval',
+    },
+    { name: `${rtp}_gap`, kind: 'trend', unit: 'ms', help: 'gaps between packets longer than both three packet times and 60 ms' },
+    { name: `${rtp}_first_packet`, kind: 'trend', unit: 'ms', help: 'time from the start of a stream to its first received packet' },
+    { name: `${rtp}_send_lateness`, kind: 'trend', unit: 'ms', help: 'how late the generator sent its packets' },
+    { name: `${rtp}_packets_sent`, kind: 'counter', unit: 'count', help: 'RTP packets sent' },
+    { name: `${rtp}_packets_received`, kind: 'counter', unit: 'count', help: 'RTP packets received, excluding duplicates' },
+    { name: `${rtp}_bytes_sent`, kind: 'counter', unit: 'bytes', help: 'RTP bytes sent, IP and UDP headers included' },
+    { name: `${rtp}_bytes_received`, kind: 'counter', unit: 'bytes', help: 'RTP bytes received, IP and UDP headers included' },
+    { name: `${rtp}_reordered`, kind: 'counter', unit: 'count', help: 'packets that arrived out of order' },
+    { name: `${rtp}_duplicates`, kind: 'counter', unit: 'count', help: 'duplicate packets' },
+  ];
+  const rejected: MetricDeclaration = {
+    name: `${rtp}_rejected`,
+    kind: 'counter',
+    unit: 'count',
+    help: 'unusable packets: malformed, from an unknown sender, too late, from a restarted sequence, or rejected by the kernel on sending',
+    tags: [...MEDIA, 'kind'],
+  };
+  return [...metrics.map((metric) => ({ ...metric, tags: MEDIA })), rejected];
+}
+
+export function createMediaSeries(recorder: Recorder, prefix: string, media: 'audio' | 'video' | 'content'): MediaSeries {
+  const rtp = rtpPrefix(prefix);
+  const tags = { media };
+  const rejected = new Map<string, ReturnType<Recorder['counter']>>();
+  return {
+    packetsSent: recorder.counter(`${rtp}_packets_sent`, tags),
+    packetsReceived: recorder.counter(`${rtp}_packets_received`, tags),
+    bytesSent: recorder.counter(`${rtp}_bytes_sent`, tags),
+    bytesReceived: recorder.counter(`${rtp}_bytes_received`, tags),
+    lost: recorder.rate(`${rtp}_lost`, tags),
+    lossShare: recorder.trend(`${rtp}_loss`, tags),
+    sentLossShare: recorder.trend(`${rtp}_sent_loss`, tags),
+    jitterMs: recorder.trend(`${rtp}_jitter`, tags),
+    roundTripMs: recorder.trend(`${rtp}_rtt`, tags),
+    mos: recorder.trend(`${prefix}_mos`, tags),
+    bitrateShare: recorder.trend(`${rtp}_bitrate`, tags),
+    gapMs: recorder.trend(`${rtp}_gap`, tags),
+    firstPacketMs: recorder.trend(`${rtp}_first_packet`, tags),
+    sendLatenessMs: recorder.trend(`${rtp}_send_lateness`, tags),
+    reordered: recorder.counter(`${rtp}_reordered`, tags),
+    duplicates: recorder.counter(`${rtp}_duplicates`, tags),
+    rejected(kind, count) {
+      let counter = rejected.get(kind);
+      if (counter === undefined) {
+        counter = recorder.counter(`${rtp}_rejected`, { ...tags, kind });
+        rejected.set(kind, counter);
+      }
+      counter.add(count);
+    },
+  };
+}

@@ -1,0 +1,516 @@
+// Calls the OpenSSL inside the Node binary through koffi, for SRTP ciphers without per-packet allocations and for the
+// DTLS handshake, which Node does not expose. No pointer leaves this file and every range is checked first, because a
+// bad pointer crashes the process silently. Only public OpenSSL 3 functions are used. The error queue is shared with
+// node:crypto, so it is always left empty.
+
+import { generateKeyPairSync, randomInt } from 'node:crypto';
+import type Koffi from 'koffi';
+import { assert } from '../../base/assert.ts';
+import { keyedStates } from './codec/srtp-auth.ts';
+import {
+  type CipherFactory,
+  deriveKeys,
+  type PacketCipher,
+  portableCipher,
+  type SessionKeys,
+  SRTP_SUITES,
+  type SrtpSuite,
+} from './codec/srtp-cipher.ts';
+import { loadKoffi } from './udp/linux-calls.ts';
+
+/** The result of a completed handshake. */
+export interface DtlsSession {
+  /** Null if the peers have no SRTP profile in common. */
+  readonly suite: SrtpSuite | null;
+  /** Both keys and then both salts, the client's first (RFC 5764, 4.2). Sized for the longest suite. */
+  readonly keyingMaterial: Uint8Array;
+  /** DER-encoded. */
+  readonly peerCertificate: Uint8Array;
+  /** The master secret (48 bytes), the server random and the client random (32 bytes each). */
+  readonly secrets: Uint8Array;
+  /** A prepared close_notify record, to send on leaving. */
+  readonly closeNotify: Uint8Array;
+}
+
+export interface DtlsStep {
+  /** Records to send, each at most DTLS_MTU_BYTES long. */
+  readonly records: Uint8Array;
+  /** Null while in progress, or a string with the reason for a failure. Once it is not null, the handshake has been freed. */
+  readonly outcome: DtlsSession | string | null;
+}
+
+/** A DTLS 1.2 handshake with AES-128-GCM, which every WebRTC peer must support (RFC 8827, 6.5). It uses 80 kB until freed. */
+export interface DtlsHandshake {
+  /** With a null datagram, starts the handshake or retransmits a flight that has timed out. */
+  step(datagram: Uint8Array | null): DtlsStep;
+  free(): void;
+}
+
+export interface OpenSsl {
+  readonly cipher: CipherFactory;
+  /** Returns the process's self-signed certificate, DER-encoded. */
+  certificate(): Uint8Array;
+  /** `suites` is in order of preference. */
+  handshake(isClient: boolean, suites: readonly SrtpSuite[]): DtlsHandshake;
+}
+
+export const DTLS_MTU_BYTES = 1_200;
+
+/** The return type, then the parameters: `p` is a pointer or other 64-bit number, `i` an int, `s` a string and `v` void. */
+const SIGNATURES = {
+  ASN1_INTEGER_set: 'i pp',
+  BIO_ctrl: 'p pipp',
+  BIO_new: 'p p',
+  BIO_read: 'i ppi',
+  BIO_s_mem: 'p',
+  BIO_write: 'i ppi',
+  d2i_AutoPrivateKey: 'p ppp',
+  DTLS_method: 'p',
+  DTLS_set_timer_cb: 'v pp',
+  ERR_clear_error: 'v',
+  ERR_get_error: 'p',
+  ERR_reason_error_string: 's p',
+  EVP_aes_128_ctr: 'p',
+  EVP_aes_128_gcm: 'p',
+  EVP_CIPHER_CTX_ctrl: 'i piip',
+  EVP_CIPHER_CTX_free: 'v p',
+  EVP_CIPHER_CTX_new: 'p',
+  EVP_CipherFinal_ex: 'i ppp',
+  EVP_CipherInit_ex: 'i pppppi',
+  EVP_CipherUpdate: 'i ppppi',
+  EVP_sha256: 'p',
+  i2d_X509: 'i pp',
+  SHA1_Final: 'i pp',
+  SHA1_Update: 'i ppp',
+  SSL_ctrl: 'p pipp',
+  SSL_CTX_ctrl: 'p pipp',
+  SSL_CTX_new: 'p p',
+  SSL_CTX_set_cert_verify_callback: 'v ppp',
+  SSL_CTX_set_cipher_list: 'i ps',
+  SSL_CTX_set_options: 'p pp',
+  SSL_CTX_set_verify: 'v pip',
+  SSL_CTX_use_certificate: 'i pp',
+  SSL_CTX_use_PrivateKey: 'i pp',
+  SSL_do_handshake: 'i p',
+  SSL_export_keying_material: 'i pppspppi',
+  SSL_free: 'v p',
+  SSL_get_client_random: 'p ppp',
+  SSL_get_error: 'i pi',
+  SSL_get_selected_srtp_profile: 'p p',
+  SSL_get_server_random: 'p ppp',
+  SSL_get_session: 'p p',
+  SSL_get0_peer_certificate: 'p p',
+  SSL_new: 'p p',
+  SSL_SESSION_get_master_key: 'p ppp',
+  SSL_set_accept_state: 'v p',
+  SSL_set_bio: 'v ppp',
+  SSL_set_connect_state: 'v p',
+  SSL_set_tlsext_use_srtp: 'i ps',
+  SSL_shutdown: 'i p',
+  X509_get_serialNumber: 'p p',
+  X509_get_subject_name: 'p p',
+  X509_getm_notAfter: 'p p',
+  X509_getm_notBefore: 'p p',
+  X509_gmtime_adj: 'p pp',
+  X509_NAME_add_entry_by_txt: 'i psisiii',
+  X509_new: 'p',
+  X509_set_issuer_name: 'i pp',
+  X509_set_pubkey: 'i pp',
+  X509_set_version: 'i pp',
+  X509_sign: 'i ppp',
+} as const;
+const TYPES: Readonly<Record<string, string>> = { p: 'int64', i: 'int', s: 'str', v: 'void' };
+
+type Calls = {
+  readonly [Name in keyof typeof SIGNATURES]: (
+    ...values: (number | string)[]
+  ) => (typeof SIGNATURES)[Name] extends `s${string}` ? string | null : number;
+};
+
+const BIO_CTRL_RESET = 1;
+const BIO_CTRL_PENDING = 10;
+const DTLS_CTRL_HANDLE_TIMEOUT = 74;
+const DTLS1_2_VERSION = 0xfefd;
+const EVP_CTRL_AEAD_GET_TAG = 0x10;
+const EVP_CTRL_AEAD_SET_TAG = 0x11;
+const MBSTRING_ASC = 0x1001;
+const SSL_CTRL_SET_MTU = 17;
+const SSL_CTRL_MODE = 33;
+const SSL_CTRL_SET_SESS_CACHE_MODE = 44;
+const SSL_CTRL_SET_GROUPS_LIST = 92;
+const SSL_CTRL_SET_MAX_PROTO_VERSION = 124;
+const SSL_ERROR_WANT_READ = 2;
+const SSL_MODE_NO_AUTO_CHAIN = 8;
+const SSL_OP_CIPHER_SERVER_PREFERENCE = 0x40_0000;
+const SSL_OP_LEGACY_SERVER_CONNECT = 4;
+const SSL_OP_NO_QUERY_MTU = 0x1000;
+const SSL_OP_NO_TICKET = 0x4000;
+const SSL_VERIFY_PEER = 1;
+const SSL_VERIFY_FAIL_IF_NO_PEER_CERT = 2;
+const X509_VERSION_3 = 2;
+
+const PROFILES: Readonly<Record<SrtpSuite, string>> = {
+  AEAD_AES_128_GCM: 'SRTP_AEAD_AES_128_GCM',
+  AES_CM_128_HMAC_SHA1_80: 'SRTP_AES128_CM_SHA1_80',
+};
+/** The order that browsers use. By default OpenSSL may prefer P-384, which costs both sides several times as much. */
+const GROUPS = Buffer.from('X25519:P-256:P-384\0');
+const EXPORTER_LABEL = 'EXTRACTOR-dtls_srtp';
+const DAY_S = 86_400;
+/** OpenSSL waits one second before retransmitting a flight, which would dominate the join time. Browsers also wait less. */
+const RETRANSMIT_US_FIRST = 250_000;
+const RETRANSMIT_US_MAX = 8_000_000;
+
+/** Offsets in the scratch memory, one per purpose. */
+const IV = 0;
+const SUFFIX = 16;
+const WRITTEN = 20;
+const CURSOR = 24;
+const DIGEST = 32;
+const KEY = 64;
+/** A SHA_CTX as defined in sha.h: five state words, two words of bit count, a block, and its fill level. */
+const SHA = 96;
+const SHA_WORDS = 24;
+const scratch = new Uint8Array(new ArrayBuffer(SHA + 4 * SHA_WORDS));
+const shaWords = new Int32Array(scratch.buffer, SHA, SHA_WORDS);
+const scratchView = new DataView(scratch.buffer);
+
+// Set by `load` before any code below runs.
+let koffi: typeof Koffi;
+let c: Calls;
+let scratchAt = 0;
+let known: OpenSsl | string | undefined;
+
+/** Returns the library after its self-tests pass, or the reason it is unavailable. */
+export function openSsl(): OpenSsl | string {
+  known ??= load();
+  return known;
+}
+
+/** Returns OpenSSL's ciphers if available. Otherwise returns the portable AES counter mode, which costs several times as much. */
+export function fastestCipher(): CipherFactory {
+  const library = openSsl();
+  return typeof library === 'string' ? portableCipher : library.cipher;
+}
+
+function load(): OpenSsl | string {
+  const found = loadKoffi();
+  if (found === null) return 'calling OpenSSL requires 64-bit Linux and koffi with its native addon';
+  koffi = found;
+  try {
+    const binary = koffi.load(null);
+    const calls = Object.entries(SIGNATURES).map(([name, signature]) => {
+      const [result, ...parameters] = [...signature.replace(' ', '')].map((letter) => TYPES[letter] as string);
+      return [name, binary.func(name, result as string, parameters)];
+    });
+    c = Object.fromEntries(calls) as Calls;
+    scratchAt = addressOf(scratch);
+    selfTestGcm();
+    selfTestCounterMode();
+  } catch (error) {
+    return `the OpenSSL in this Node.js binary cannot be used (${(error as Error).message})`;
+  }
+  let identity: Identity | undefined;
+  const ours = (): Identity => (identity ??= createIdentity());
+  return {
+    cipher: (suite, keys, isRtcp) => (suite === 'AEAD_AES_128_GCM' ? new GcmCipher(keys, isRtcp) : new CounterCipher(keys)),
+    certificate: () => ours().certificate,
+    handshake: (isClient, suites) => new Handshake(ours(), isClient, suites),
+  };
+}
+
+/** RFC 7714, 16.1.1. */
+function selfTestGcm(): void {
+  const keys = { cipher: Uint8Array.from({ length: 16 }, (_, at) => at), salt: Buffer.from('Quid pro quo'), auth: new Uint8Array() };
+  const packet = Buffer.alloc(66);
+  packet.write('8040f17b8041f8d35501a0b2', 'hex');
+  packet.write('Gallia est omnis divisa in partes tres', 12);
+  new GcmCipher(keys, false).seal(packet, 0, 12, 50, 0x5501a0b2, 0xf17b, 0, 50);
+  const sealed = 'f24de3a3fb34de6cacba861c9d7e4bcabe633bd50d294e6f42a5f47a51c7d19b36de3adf8833899d7f27beb16a9152cf765ee4390cce';
+  assert(packet.toString('hex', 12) === sealed, 'it fails the test vector of RFC 7714');
+}
+
+/** The cipher relies on a structure layout, so it is compared with the portable implementation. */
+function selfTestCounterMode(): void {
+  const { rtp } = deriveKeys(new Uint8Array(30));
+  const sealedBy = (cipher: PacketCipher): Buffer => {
+    const packet = Buffer.alloc(110);
+    cipher.seal(packet, 0, 12, 100, 1, 2, 3, 100);
+    return packet;
+  };
+  assert(sealedBy(new CounterCipher(rtp)).equals(sealedBy(portableCipher('AES_CM_128_HMAC_SHA1_80', rtp, false))), 'its SHA-1 differs');
+}
+
+/** Valid while `bytes` is referenced, because an ArrayBuffer's memory does not move. */
+const addressOf = (bytes: Uint8Array): number => Number(koffi.address(bytes.buffer)) + bytes.byteOffset;
+
+function takeError(): string {
+  const reason = c.ERR_reason_error_string(c.ERR_get_error());
+  c.ERR_clear_error();
+  return reason ?? 'no reason given';
+}
+
+/** Checks calls that fail only for lack of memory or of an algorithm, so that no null pointer is used. */
+function must(result: number): number {
+  if (result <= 0) throw new Error(`OpenSSL: ${takeError()}`);
+  return result;
+}
+
+/** Cached, because nearly all packets are in the same few arrays and an address lookup costs as much as a packet. */
+const addresses = new WeakMap<Uint8Array, number>();
+
+function checkedAddress(bytes: Uint8Array, start: number, payload: number, end: number, tagAt: number, tagBytes: number): number {
+  assert(
+    start >= 0 && start <= payload && payload <= end && end <= tagAt && tagAt + tagBytes <= bytes.length,
+    'the packet must lie within its buffer',
+  );
+  let address = addresses.get(bytes);
+  if (address === undefined) {
+    address = addressOf(bytes);
+    addresses.set(bytes, address);
+  }
+  return address;
+}
+
+// Frees each context (about 1 kB) when its holder is garbage-collected, which rules out use after free.
+const cipherContexts = new FinalizationRegistry<number>((context) => c.EVP_CIPHER_CTX_free(context));
+
+function cipherContext(holder: object, algorithm: number, key: Uint8Array): number {
+  const context = must(c.EVP_CIPHER_CTX_new());
+  cipherContexts.register(holder, context);
+  scratch.set(key, KEY);
+  must(c.EVP_CipherInit_ex(context, algorithm, 0, scratchAt + KEY, 0, 1));
+  return context;
+}
+
+/** The IV is the salt with the SSRC and index XORed into its last ten bytes (RFC 3711, 4.1.1; RFC 7714, 8.1 and 9.1). */
+function writeIv(salt: Uint8Array, ssrc: number, index: number): void {
+  const { length } = salt;
+  scratchView.setInt32(IV, 0);
+  scratchView.setInt32(IV + length - 10, ssrc);
+  scratchView.setInt32(IV + length - 6, index / 0x1_0000);
+  scratchView.setUint16(IV + length - 2, index);
+  for (let at = 0; at < length; at++) scratch[IV + at] = (scratch[IV + at] as number) ^ (salt[at] as number);
+}
+
+const GCM = SRTP_SUITES.AEAD_AES_128_GCM;
+const COUNTER = SRTP_SUITES.AES_CM_128_HMAC_SHA1_80;
+
+class GcmCipher implements PacketCipher {
+  readonly #context: number;
+  readonly #salt: Uint8Array;
+  readonly #isRtcp: boolean;
+
+  constructor(keys: SessionKeys, isRtcp: boolean) {
+    this.#context = cipherContext(this, c.EVP_aes_128_gcm(), keys.cipher);
+    this.#salt = keys.salt.slice(0, GCM.saltBytes);
+    this.#isRtcp = isRtcp;
+  }
+
+  seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
+    writeIv(this.#salt, ssrc, index);
+    this.#crypt(1, at + start, payload - start, end - payload, suffix);
+    c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_GET_TAG, GCM.tagBytes, at + tagAt);
+  }
+
+  open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, GCM.tagBytes);
+    writeIv(this.#salt, ssrc, index);
+    this.#crypt(0, at + start, payload - start, end - payload, suffix);
+    c.EVP_CIPHER_CTX_ctrl(this.#context, EVP_CTRL_AEAD_SET_TAG, GCM.tagBytes, at + tagAt);
+    if (c.EVP_CipherFinal_ex(this.#context, scratchAt + DIGEST, scratchAt + WRITTEN) === 1) return true;
+    c.ERR_clear_error();
+    return false;
+  }
+
+  #crypt(encrypts: 0 | 1, at: number, clearBytes: number, secretBytes: number, suffix: number): void {
+    const context = this.#context;
+    const written = scratchAt + WRITTEN;
+    c.EVP_CipherInit_ex(context, 0, 0, 0, scratchAt + IV, encrypts);
+    c.EVP_CipherUpdate(context, 0, written, at, clearBytes);
+    // For RTP, the rollover counter is only in the IV.
+    if (this.#isRtcp) {
+      scratchView.setInt32(SUFFIX, suffix);
+      c.EVP_CipherUpdate(context, 0, written, scratchAt + SUFFIX, 4);
+    }
+    c.EVP_CipherUpdate(context, at + clearBytes, written, at + clearBytes, secretBytes);
+  }
+}
+
+class CounterCipher implements PacketCipher {
+  readonly #context: number;
+  readonly #keyed: Int32Array;
+  readonly #salt: Uint8Array;
+
+  constructor(keys: SessionKeys) {
+    this.#context = cipherContext(this, c.EVP_aes_128_ctr(), keys.cipher);
+    this.#salt = keys.salt;
+    this.#keyed = keyedStates(keys.auth);
+  }
+
+  seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
+    this.#crypt(at + payload, end - payload, ssrc, index);
+    this.#digest(at + start, end - start, suffix);
+    for (let byte = 0; byte < COUNTER.tagBytes; byte++) bytes[tagAt + byte] = scratch[DIGEST + byte] as number;
+  }
+
+  open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number) {
+    const at = checkedAddress(bytes, start, payload, end, tagAt, COUNTER.tagBytes);
+    this.#digest(at + start, end - start, suffix);
+    let difference = 0;
+    for (let byte = 0; byte < COUNTER.tagBytes; byte++) difference |= (bytes[tagAt + byte] as number) ^ (scratch[DIGEST + byte] as number);
+    if (difference === 0) this.#crypt(at + payload, end - payload, ssrc, index);
+    return difference === 0;
+  }
+
+  #crypt(at: number, length: number, ssrc: number, index: number): void {
+    writeIv(this.#salt, ssrc, index);
+    c.EVP_CipherInit_ex(this.#context, 0, 0, 0, scratchAt + IV, 1);
+    c.EVP_CipherUpdate(this.#context, at, scratchAt + WRITTEN, at, length);
+  }
+
+  /** OpenSSL's HMAC keeps its key states in several memory blocks, and fetching them takes longer than hashing. */
+  #digest(at: number, length: number, suffix: number): void {
+    scratchView.setInt32(SUFFIX, suffix);
+    const sha = scratchAt + SHA;
+    this.#resume(0);
+    c.SHA1_Update(sha, at, length);
+    c.SHA1_Update(sha, scratchAt + SUFFIX, 4);
+    c.SHA1_Final(scratchAt + DIGEST, sha);
+    this.#resume(5);
+    c.SHA1_Update(sha, scratchAt + DIGEST, 20);
+    c.SHA1_Final(scratchAt + DIGEST, sha);
+  }
+
+  /** Restores the state after the 512-bit key block. SHA1_Final has left the block buffer empty. */
+  #resume(from: number): void {
+    for (let word = 0; word < 5; word++) shaWords[word] = this.#keyed[from + word] as number;
+    shaWords[5] = 512;
+  }
+}
+
+/** Lives as long as the process. */
+interface Identity {
+  readonly context: number;
+  readonly certificate: Uint8Array;
+  readonly retransmitCallback: number;
+}
+
+/** Returns a pointer to a pointer to `bytes`, as the DER functions require. */
+function cursorAt(bytes: Uint8Array): number {
+  scratchView.setBigInt64(CURSOR, BigInt(addressOf(bytes)), true);
+  return scratchAt + CURSOR;
+}
+
+function derOf(certificate: number): Uint8Array {
+  const bytes = new Uint8Array(certificate === 0 ? 0 : Math.max(0, c.i2d_X509(certificate, 0)));
+  if (bytes.length > 0) c.i2d_X509(certificate, cursorAt(bytes));
+  return bytes;
+}
+
+const callbackOf = (parameters: string[], callback: (first: number, second: number) => number): number =>
+  Number(koffi.address(koffi.register(callback, koffi.pointer(koffi.proto('int', parameters)))));
+
+function createIdentity(): Identity {
+  const keyBytes = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'der' });
+  const key = must(c.d2i_AutoPrivateKey(0, cursorAt(keyBytes), keyBytes.length));
+  keyBytes.fill(0);
+  const certificate = must(c.X509_new());
+  const name = c.X509_get_subject_name(certificate);
+  must(c.X509_set_version(certificate, X509_VERSION_3));
+  must(c.ASN1_INTEGER_set(c.X509_get_serialNumber(certificate), randomInt(1, 2 ** 47)));
+  must(c.X509_gmtime_adj(c.X509_getm_notBefore(certificate), -DAY_S));
+  must(c.X509_gmtime_adj(c.X509_getm_notAfter(certificate), 365 * DAY_S));
+  must(c.X509_NAME_add_entry_by_txt(name, 'CN', MBSTRING_ASC, 'quilt-swarm', -1, -1, 0));
+  must(c.X509_set_issuer_name(certificate, name));
+  must(c.X509_set_pubkey(certificate, key));
+  must(c.X509_sign(certificate, key, c.EVP_sha256()));
+
+  const context = must(c.SSL_CTX_new(c.DTLS_method()));
+  must(c.SSL_CTX_use_certificate(context, certificate));
+  must(c.SSL_CTX_use_PrivateKey(context, key));
+  // Security level 1, as in browsers, because some servers still present 1,024-bit RSA keys.
+  must(c.SSL_CTX_set_cipher_list(context, 'ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:@SECLEVEL=1'));
+  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_MAX_PROTO_VERSION, DTLS1_2_VERSION, 0));
+  must(c.SSL_CTX_ctrl(context, SSL_CTRL_SET_GROUPS_LIST, 0, addressOf(GROUPS)));
+  c.SSL_CTX_ctrl(context, SSL_CTRL_SET_SESS_CACHE_MODE, 0, 0);
+  c.SSL_CTX_ctrl(context, SSL_CTRL_MODE, SSL_MODE_NO_AUTO_CHAIN, 0);
+  c.SSL_CTX_set_options(context, SSL_OP_NO_QUERY_MTU | SSL_OP_NO_TICKET | SSL_OP_CIPHER_SERVER_PREFERENCE);
+  // WebRTC never renegotiates (RFC 8827, 6.5), so a server need not signal secure renegotiation.
+  c.SSL_CTX_set_options(context, SSL_OP_LEGACY_SERVER_CONNECT);
+  // Any certificate is accepted here. The caller verifies it against the fingerprint.
+  const passes = callbackOf(['int64', 'int64'], () => 1);
+  c.SSL_CTX_set_cert_verify_callback(context, passes, 0);
+  c.SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, 0);
+  const retransmitCallback = callbackOf(['int64', 'int'], (_, lastUs) => Math.min(RETRANSMIT_US_MAX, 2 * lastUs || RETRANSMIT_US_FIRST));
+  c.ERR_clear_error();
+  return { context, certificate: derOf(certificate), retransmitCallback };
+}
+
+class Handshake implements DtlsHandshake {
+  /** 0 once freed. It owns the two BIOs. */
+  #ssl: number;
+  readonly #input = must(c.BIO_new(c.BIO_s_mem()));
+  readonly #output = must(c.BIO_new(c.BIO_s_mem()));
+  readonly #suites: readonly SrtpSuite[];
+
+  constructor(identity: Identity, isClient: boolean, suites: readonly SrtpSuite[]) {
+    const ssl = must(c.SSL_new(identity.context));
+    this.#ssl = ssl;
+    this.#suites = suites;
+    c.SSL_set_bio(ssl, this.#input, this.#output);
+    c.SSL_ctrl(ssl, SSL_CTRL_SET_MTU, DTLS_MTU_BYTES, 0);
+    c.SSL_set_tlsext_use_srtp(ssl, suites.map((suite) => PROFILES[suite]).join(':'));
+    c.DTLS_set_timer_cb(ssl, identity.retransmitCallback);
+    if (isClient) c.SSL_set_connect_state(ssl);
+    else c.SSL_set_accept_state(ssl);
+  }
+
+  step(datagram: Uint8Array | null): DtlsStep {
+    const ssl = this.#ssl;
+    assert(ssl !== 0, 'the handshake must still be in progress');
+    if (datagram === null) c.SSL_ctrl(ssl, DTLS_CTRL_HANDLE_TIMEOUT, 0, 0);
+    else if (datagram.length > 0) c.BIO_write(this.#input, addressOf(datagram), datagram.length);
+    const result = c.SSL_do_handshake(ssl);
+    const failure = result === 1 || c.SSL_get_error(ssl, result) === SSL_ERROR_WANT_READ ? null : takeError();
+    // Unread bytes must not be joined with the next datagram.
+    c.BIO_ctrl(this.#input, BIO_CTRL_RESET, 0, 0);
+    const records = this.#written();
+    const outcome = result === 1 ? this.#session() : failure;
+    if (outcome !== null) this.free();
+    c.ERR_clear_error();
+    return { records, outcome };
+  }
+
+  free(): void {
+    c.SSL_free(this.#ssl);
+    this.#ssl = 0;
+  }
+
+  #written(): Uint8Array {
+    const bytes = new Uint8Array(c.BIO_ctrl(this.#output, BIO_CTRL_PENDING, 0, 0));
+    if (bytes.length > 0) c.BIO_read(this.#output, addressOf(bytes), bytes.length);
+    return bytes;
+  }
+
+  #session(): DtlsSession {
+    const ssl = this.#ssl;
+    // The structure's first member is its name.
+    const profile = c.SSL_get_selected_srtp_profile(ssl);
+    const name: unknown = profile === 0 ? null : koffi.decode(BigInt(profile), 'str');
+    const keyingMaterial = new Uint8Array(60);
+    must(c.SSL_export_keying_material(ssl, addressOf(keyingMaterial), 60, EXPORTER_LABEL, EXPORTER_LABEL.length, 0, 0, 0));
+    const secrets = new Uint8Array(48 + 32 + 32);
+    const at = addressOf(secrets);
+    c.SSL_SESSION_get_master_key(must(c.SSL_get_session(ssl)), at, 48);
+    c.SSL_get_server_random(ssl, at + 48, 32);
+    c.SSL_get_client_random(ssl, at + 80, 32);
+    const peerCertificate = derOf(c.SSL_get0_peer_certificate(ssl));
+    c.SSL_shutdown(ssl);
+    const suite = this.#suites.find((each) => PROFILES[each] === name) ?? null;
+    return { suite, keyingMaterial, peerCertificate, secrets, closeNotify: this.#written() };
+  }
+}

@@ -1,0 +1,265 @@
+// Schedules each stream's outgoing packets. Due times are absolute (start + cycle * length + packet offset), so they
+// never drift, and the packets of one pass are grouped by socket for batching. Packets more than 200 ms late are
+// skipped and counted instead of sent in a burst; they consume timestamps but no sequence numbers, so the receiver sees
+// no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
+
+import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
+import { IndexedTimerWheel } from './engine/wheel.ts';
+
+/**
+ * The pacer catches up after a shorter stall, as a phone's operating system would. Catching up after a longer one would
+ * cause an unrealistic burst.
+ */
+export const SKIP_MS = 200;
+/** How far ahead the wheel is searched for the next due time. */
+const HORIZON_MS = 20;
+const NONE = -1;
+
+// Each stream is one row in each table, so that its values share a cache line. With thousands of streams, cache misses
+// dominate the cost.
+const START = 0;
+const CYCLE = 1;
+const QUIET_UNTIL = 2;
+const DOUBLES = 4;
+/** Index of the next packet in the script. */
+const INDEX = 0;
+/** The next sequence number. */
+const SEQUENCE = 1;
+/** RTP timestamp at the start time. */
+const TIMESTAMP = 2;
+const GROUP = 3;
+const NEXT_OF_GROUP = 4;
+const INTS = 8;
+
+/** A script converted to typed arrays. `source` stores the payloads by packet index. */
+export interface CompiledScript<Source> {
+  readonly script: PacketScript;
+  readonly source: Source;
+  /** Bitrate on the wire. */
+  readonly bitsPerSecond: number;
+  readonly count: number;
+  readonly cycleMs: number;
+  readonly cycleTicks: number;
+  readonly dueMs: Float64Array;
+  readonly ticks: Float64Array;
+  /** 0x80 for packets with the marker bit, otherwise 0. */
+  readonly markers: Uint8Array;
+}
+
+/** Throws if the script is empty, or if its due times decrease or exceed the cycle. */
+export function compileScript<Source>(script: PacketScript, source: Source): CompiledScript<Source> {
+  const { packets, cycleMs, cycleTicks } = script;
+  const dueMs = Float64Array.from(packets, (packet) => packet.dueMs);
+  const isOrdered = dueMs.every((due, index) => due >= (dueMs[index - 1] ?? 0) && due <= cycleMs);
+  if (packets.length === 0 || !(cycleMs > 0) || !isOrdered)
+    throw new RangeError(`script ${script.codec}: due times must increase within a cycle`);
+  return {
+    script,
+    source,
+    cycleMs,
+    cycleTicks,
+    dueMs,
+    bitsPerSecond: scriptBitsPerSecond(script),
+    count: packets.length,
+    ticks: Float64Array.from(packets, ({ timestamp }) => timestamp),
+    markers: Uint8Array.from(packets, ({ marker }) => (marker ? 0x80 : 0)),
+  };
+}
+
+export interface PacerOutput<Source> {
+  /** Sends a script packet that is due. `timestamp` is a signed 32-bit value, and `sequence` is modulo 2^16. */
+  packet(stream: number, compiled: CompiledScript<Source>, packet: number, sequence: number, timestamp: number, lateMs: number): void;
+  /** Called at the time requested through `wakeAt`. */
+  wake(stream: number, nowMs: number): void;
+  /** Reports packets that were skipped because they were too late. */
+  skipped(count: number): void;
+}
+
+export interface PacedStream<Source> {
+  readonly compiled: CompiledScript<Source> | null;
+  /** A small integer that identifies the socket. Streams of one group are sent together. */
+  readonly group: number;
+  readonly startMs: number;
+  readonly firstSequence: number;
+  readonly firstTimestamp: number;
+}
+
+export class Pacer<Source> {
+  readonly #output: PacerOutput<Source>;
+  /** Two entries per stream: one for its script and one for `wakeAt`. */
+  readonly #wheel: IndexedTimerWheel;
+  readonly #scripts: (CompiledScript<Source> | null)[] = [];
+  #doubles = new Float64Array(0);
+  #ints = new Int32Array(0);
+  #groupHead = new Int32Array(0);
+  readonly #dueGroups: number[] = [];
+  #nowMs: number;
+
+  constructor(nowMs: number, output: PacerOutput<Source>) {
+    this.#wheel = new IndexedTimerWheel(nowMs);
+    this.#output = output;
+    this.#nowMs = nowMs;
+  }
+
+  open(stream: number, { compiled, group, startMs, firstSequence, firstTimestamp }: PacedStream<Source>): void {
+    if ((stream + 1) * INTS > this.#ints.length) this.#growStreams(stream + 1);
+    if (group >= this.#groupHead.length) {
+      const heads = new Int32Array(Math.max(16, group * 2)).fill(NONE);
+      heads.set(this.#groupHead);
+      this.#groupHead = heads;
+    }
+    this.#scripts[stream] = compiled;
+    this.#doubles.set([startMs, 0, Number.NEGATIVE_INFINITY], stream * DOUBLES);
+    this.#ints.set([0, firstSequence, firstTimestamp, group, NONE], stream * INTS);
+    if (compiled !== null) this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
+  }
+
+  close(stream: number): void {
+    this.#wheel.remove(stream * 2);
+    this.#wheel.remove(stream * 2 + 1);
+    this.#scripts[stream] = null;
+  }
+
+  /** Pauses or resumes a stream. The script resumes where it would be at `nowMs`. */
+  setSending(stream: number, isSending: boolean, nowMs: number): void {
+    const compiled = this.#scripts[stream];
+    if (compiled === null || compiled === undefined || isSending === this.#wheel.has(stream * 2)) return;
+    if (!isSending) return this.#wheel.remove(stream * 2);
+    this.#seek(stream, compiled, nowMs);
+    this.#wheel.insert(stream * 2, this.#dueMs(stream, compiled));
+  }
+
+  /**
+   * Restarts the cycle at the next frame's time, and drops the rest of the current frame. Sequence numbers and media
+   * time continue. Has no effect during the cycle's first frame or while paused.
+   */
+  rewind(stream: number): void {
+    const compiled = this.#scripts[stream];
+    if (compiled === null || compiled === undefined || !this.#wheel.has(stream * 2)) return;
+    const { ticks, dueMs, cycleMs, cycleTicks } = compiled;
+    const at = stream * INTS;
+    let next = this.#ints[at + INDEX] as number;
+    if (ticks[next] === ticks[0]) return;
+    while (ticks[next] === ticks[next - 1]) next++;
+    const cycle = this.#doubles[stream * DOUBLES + CYCLE] as number;
+    const startMs = (this.#doubles[stream * DOUBLES + START] as number) + cycle * cycleMs + (dueMs[next] ?? cycleMs);
+    this.#doubles[stream * DOUBLES + START] = startMs;
+    this.#doubles[stream * DOUBLES + CYCLE] = 0;
+    this.#ints[at + INDEX] = 0;
+    this.#ints[at + TIMESTAMP] = (this.#ints[at + TIMESTAMP] as number) + Math.round(cycle * cycleTicks) + (ticks[next] ?? cycleTicks);
+  }
+
+  /** Suppresses script packets due before `untilMs`, because RFC 4733 events replace the audio. */
+  setQuiet(stream: number, untilMs: number): void {
+    this.#doubles[stream * DOUBLES + QUIET_UNTIL] = untilMs;
+  }
+
+  /** Calls `output.wake` once at `atMs`, unless that is Infinity. */
+  wakeAt(stream: number, atMs: number): void {
+    if (atMs < Number.POSITIVE_INFINITY) this.#wheel.insert(stream * 2 + 1, atMs);
+  }
+
+  /** Allocates a sequence number for a packet outside the script. */
+  takeSequence(stream: number): number {
+    const at = stream * INTS + SEQUENCE;
+    const sequence = this.#ints[at] as number;
+    this.#ints[at] = (sequence + 1) & 0xffff;
+    return sequence;
+  }
+
+  /** Returns the RTP timestamp for a clock time, as a signed 32-bit value. */
+  timestampAt(stream: number, atMs: number, clockRateHz: number): number {
+    const ticks = Math.round(((atMs - (this.#doubles[stream * DOUBLES + START] as number)) * clockRateHz) / 1000);
+    return ((this.#ints[stream * INTS + TIMESTAMP] as number) + ticks) | 0;
+  }
+
+  /** Sends the packets that are due. Returns the next due time, or Infinity. */
+  advance(nowMs: number): number {
+    this.#nowMs = nowMs;
+    this.#wheel.advance(nowMs, this.#collect);
+    for (let at = 0; at < this.#dueGroups.length; at++) {
+      const group = this.#dueGroups[at] as number;
+      let stream = this.#groupHead[group] as number;
+      this.#groupHead[group] = NONE;
+      while (stream !== NONE) {
+        const next = this.#ints[stream * INTS + NEXT_OF_GROUP] as number;
+        this.#send(stream, nowMs);
+        stream = next;
+      }
+    }
+    this.#dueGroups.length = 0;
+    return this.#wheel.quietUntilMs(HORIZON_MS);
+  }
+
+  readonly #collect = (entry: number): void => {
+    const stream = entry >> 1;
+    if ((entry & 1) === 1) return this.#output.wake(stream, this.#nowMs);
+    const group = this.#ints[stream * INTS + GROUP] as number;
+    const head = this.#groupHead[group] as number;
+    if (head === NONE) this.#dueGroups.push(group);
+    this.#ints[stream * INTS + NEXT_OF_GROUP] = head;
+    this.#groupHead[group] = stream;
+  };
+
+  #send(stream: number, nowMs: number): void {
+    const compiled = this.#scripts[stream];
+    // Another packet's callback closed the stream during this pass.
+    if (compiled === null || compiled === undefined) return;
+    let dueMs = this.#dueMs(stream, compiled);
+    if (nowMs - dueMs > SKIP_MS) {
+      const before = this.#ordinal(stream, compiled);
+      this.#seek(stream, compiled, nowMs - SKIP_MS);
+      this.#output.skipped(this.#ordinal(stream, compiled) - before);
+      dueMs = this.#dueMs(stream, compiled);
+    }
+    const ints = this.#ints;
+    const doubles = this.#doubles;
+    const at = stream * INTS;
+    while (dueMs <= nowMs) {
+      const index = ints[at + INDEX] as number;
+      const cycle = doubles[stream * DOUBLES + CYCLE] as number;
+      if (index + 1 < compiled.count) ints[at + INDEX] = index + 1;
+      else {
+        ints[at + INDEX] = 0;
+        doubles[stream * DOUBLES + CYCLE] = cycle + 1;
+      }
+      if (dueMs >= (doubles[stream * DOUBLES + QUIET_UNTIL] as number)) {
+        const sequence = ints[at + SEQUENCE] as number;
+        ints[at + SEQUENCE] = (sequence + 1) & 0xffff;
+        const ticks = Math.round(cycle * compiled.cycleTicks) + (compiled.ticks[index] as number);
+        this.#output.packet(stream, compiled, index, sequence, ((ints[at + TIMESTAMP] as number) + ticks) | 0, nowMs - dueMs);
+      }
+      dueMs = this.#dueMs(stream, compiled);
+    }
+    this.#wheel.insert(stream * 2, dueMs);
+  }
+
+  #dueMs(stream: number, { cycleMs, dueMs }: CompiledScript<Source>): number {
+    const at = stream * DOUBLES;
+    const startMs = (this.#doubles[at + START] as number) + (this.#doubles[at + CYCLE] as number) * cycleMs;
+    return startMs + (dueMs[this.#ints[stream * INTS + INDEX] as number] as number);
+  }
+
+  #ordinal(stream: number, { count }: CompiledScript<Source>): number {
+    return (this.#doubles[stream * DOUBLES + CYCLE] as number) * count + (this.#ints[stream * INTS + INDEX] as number);
+  }
+
+  /** Seeks to the first packet due at or after `atMs`. */
+  #seek(stream: number, { count, cycleMs, dueMs }: CompiledScript<Source>, atMs: number): void {
+    const sinceMs = Math.max(0, atMs - (this.#doubles[stream * DOUBLES + START] as number));
+    const cycle = Math.floor(sinceMs / cycleMs);
+    const index = dueMs.findIndex((due) => due >= sinceMs - cycle * cycleMs);
+    this.#doubles[stream * DOUBLES + CYCLE] = index < 0 || index >= count ? cycle + 1 : cycle;
+    this.#ints[stream * INTS + INDEX] = Math.max(0, index);
+  }
+
+  #growStreams(count: number): void {
+    const size = Math.max(64, 2 ** Math.ceil(Math.log2(count)));
+    const doubles = new Float64Array(size * DOUBLES);
+    const ints = new Int32Array(size * INTS);
+    doubles.set(this.#doubles);
+    ints.set(this.#ints);
+    this.#doubles = doubles;
+    this.#ints = ints;
+  }
+}

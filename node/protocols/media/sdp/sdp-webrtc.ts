@@ -1,0 +1,222 @@
+// Parses and serializes WebRTC session descriptions (RFC 8829): one bundled transport, and m-lines with feedback,
+// header extensions, retransmission streams and simulcast. Lines and formats are parsed as in sdp.ts, but addresses and
+// ports are ignored. Malformed input returns a failure and never throws. Negotiation is in protocols/webrtc/negotiation.ts.
+
+import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
+import { EXTENSIONS, type ExtensionIds, type ExtensionName, NO_EXTENSIONS } from '../codec/rtp-extensions.ts';
+import { parseSdpInteger, readFormats, type SdpCodec, writeCodec } from './sdp.ts';
+
+export interface RtcCodec extends SdpCodec {
+  /** `nack`, `nack pli`, `ccm fir`, `goog-remb`, `transport-cc`. */
+  readonly feedback: readonly string[];
+  /** Payload type of its retransmissions (RFC 4588). */
+  readonly repairType: number | null;
+}
+
+export interface RtcSource {
+  readonly ssrc: number;
+  readonly repairSsrc: number | null;
+}
+
+/** An m-line, from its author's point of view. */
+export interface RtcSection {
+  readonly kind: string;
+  readonly mid: string;
+  readonly protocol: string;
+  /** The format list of a line without codecs: data channels, or a rejected line. */
+  readonly formats: string;
+  readonly isRejected: boolean;
+  readonly sends: boolean;
+  readonly receives: boolean;
+  readonly codecs: readonly RtcCodec[];
+  readonly extensions: ExtensionIds;
+  readonly source: RtcSource | null;
+  /** From a=msid, or else the CNAME. */
+  readonly stream: string | null;
+  /** `paused` lists the RIDs that are negotiated but must not be sent yet (RFC 8853, 5.1). */
+  readonly simulcast: { readonly direction: 'send' | 'recv'; readonly rids: readonly string[]; readonly paused?: readonly string[] } | null;
+  /** b=TIAS or b=AS. */
+  readonly rateBpsMax: number | null;
+}
+
+export interface RtcTransport {
+  readonly ufrag: string;
+  readonly password: string;
+  /** As in SDP: `sha-256`, and hex pairs with colons. */
+  readonly fingerprints: readonly { readonly algorithm: string; readonly value: string }[];
+  readonly setup: 'actpass' | 'active' | 'passive';
+  readonly isLite: boolean;
+  /** Set on parsed descriptions. False if there is no accepted application line, in which case SCTP is not started. */
+  readonly hasChannels?: boolean;
+}
+
+export interface RtcDescription {
+  readonly transport: RtcTransport;
+  /** Without `a=`. */
+  readonly candidates: readonly string[];
+  readonly hasAllCandidates: boolean;
+  /** Whether reduced-size RTCP is allowed (RFC 5506). */
+  readonly hasReducedRtcp: boolean;
+  readonly sections: readonly RtcSection[];
+}
+
+export interface RtcSdpRejection {
+  readonly cause: 'sdp-garbage' | 'sdp-too-large' | 'sdp-refused' | 'sdp-no-ice' | 'sdp-no-fingerprint' | 'sdp-no-bundle';
+  readonly detail: string;
+}
+
+/** Enough for a subscriber to 128 participants. */
+export const SECTIONS_MAX = 257;
+const CHARACTERS_MAX = 1_048_576;
+/** These limits bound the cost of the library's regular expressions. */
+const LINES_MAX = 20_000;
+const LINE_CHARACTERS_MAX = 1_000;
+const CANDIDATES_MAX = 100;
+const FINGERPRINTS_MAX = 8;
+/** The library tries sixty patterns per line, so it is given only the lines that are needed. */
+const RELEVANT_LINE =
+  /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|simulcast|bundle-only))/;
+const NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
+
+export function readRtcDescription(text: string): RtcDescription | RtcSdpRejection {
+  if (text.length > CHARACTERS_MAX) return { cause: 'sdp-too-large', detail: `${text.length} characters` };
+  if (!/^\s*v=0[\r\n]/.test(text)) return { cause: 'sdp-garbage', detail: `does not begin with v=0: ${JSON.stringify(text.slice(0, 60))}` };
+  const lines = text.split(/[\r\n]+/).filter(({ length }) => length <= LINE_CHARACTERS_MAX);
+  if (lines.length > LINES_MAX) return { cause: 'sdp-too-large', detail: `${lines.length} lines` };
+  const session = splitLines(lines.filter((line) => RELEVANT_LINE.test(line)).join('\n'));
+  const { media } = session;
+  if (media.length > SECTIONS_MAX) return { cause: 'sdp-too-large', detail: `${media.length} m-lines, more than ${SECTIONS_MAX}` };
+  if (media.length === 0 || media.some(({ type }) => typeof type !== 'string'))
+    return { cause: 'sdp-garbage', detail: 'no m-line, or one that is not "media port protocol formats"' };
+  const used = media.filter((each) => !isRejected(each));
+  const first = used.find(({ iceUfrag }) => iceUfrag !== undefined) ?? used[0];
+  if (first === undefined) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server support these codecs?' };
+  const ufrag = String(first.iceUfrag ?? session.iceUfrag ?? '');
+  const password = String(first.icePwd ?? session.icePwd ?? '');
+  if (ufrag === '' || password === '') return { cause: 'sdp-no-ice', detail: 'no a=ice-ufrag and a=ice-pwd: this is not WebRTC' };
+  const distinct = (start: string, max: number): string[] => [...new Set(lines.filter((line) => line.startsWith(start)))].slice(0, max);
+  const fingerprints = distinct('a=fingerprint:', FINGERPRINTS_MAX).flatMap((line) => {
+    const [, algorithm, value] = /:(\S+) +(\S+)/.exec(line) ?? [];
+    return algorithm === undefined || value === undefined ? [] : [{ algorithm: algorithm.toLowerCase(), value }];
+  });
+  if (fingerprints.length === 0) return { cause: 'sdp-no-fingerprint', detail: 'no a=fingerprint: the peer cannot be authenticated' };
+  if (used.length > 1 && distinct('a=group:BUNDLE', 1).length === 0)
+    return { cause: 'sdp-no-bundle', detail: 'no a=group:BUNDLE: all media must share one transport' };
+  // The default role is active (RFC 4145, 4).
+  const setup = (['actpass', 'passive'] as const).find((each) => each === (first.setup ?? session.setup)) ?? 'active';
+  return {
+    transport: {
+      ufrag,
+      password,
+      fingerprints,
+      setup,
+      isLite: lines.includes('a=ice-lite'),
+      hasChannels: used.some(({ type }) => type === 'application'),
+    },
+    candidates: distinct('a=candidate:', CANDIDATES_MAX).map((line) => line.slice(2)),
+    hasAllCandidates: lines.includes('a=end-of-candidates'),
+    hasReducedRtcp: used.some(({ rtcpRsize }) => rtcpRsize !== undefined),
+    sections: media.map((each, index) => readSection(each, index, session)),
+  };
+}
+
+const isRejected = ({ port, bundleOnly }: SplitMedia): boolean => port === 0 && bundleOnly === undefined;
+
+function readSection(lines: SplitMedia, index: number, session: ReturnType<typeof splitLines>): RtcSection {
+  const direction = isRejected(lines) ? 'inactive' : (lines.direction ?? session.direction ?? 'sendrecv');
+  const extensions = { ...NO_EXTENSIONS };
+  for (const extension of [...(session.ext ?? []).slice(0, 255), ...(lines.ext ?? [])]) {
+    const name = NAMES.get(extension.uri);
+    if (name !== undefined && extension['encrypt-uri'] === undefined) extensions[name] = parseSdpInteger(extension.value, 255) ?? 0;
+  }
+  const limitOf = (wanted: string): number => parseSdpInteger(lines.bandwidth?.find(({ type }) => type === wanted)?.limit, 2 ** 32) ?? 0;
+  const stream = lines.msid?.[0]?.id ?? lines.ssrcs?.find(({ attribute }) => attribute === 'cname')?.value;
+  const { rids, simulcast } = lines;
+  const paused = String(simulcast?.list1).match(/(?<=~)[\w-]+/g) ?? [];
+  return {
+    kind: lines.type,
+    mid: String(lines.mid ?? index),
+    protocol: lines.protocol,
+    formats: String(lines.payloads ?? 0),
+    isRejected: isRejected(lines),
+    sends: direction.includes('send'),
+    receives: direction.includes('recv'),
+    codecs: readCodecs(lines),
+    extensions,
+    source: readSource(lines),
+    stream: stream === undefined ? null : String(stream),
+    simulcast:
+      rids === undefined
+        ? null
+        : { direction: rids[0]?.direction === 'send' ? 'send' : 'recv', rids: rids.map(({ id }) => String(id)), paused },
+    rateBpsMax: limitOf('TIAS') || limitOf('AS') * 1000 || null,
+  };
+}
+
+function readCodecs(lines: SplitMedia): RtcCodec[] {
+  const { codecs } = readFormats(lines);
+  const isRepair = ({ name }: SdpCodec): boolean => name.toLowerCase() === 'rtx';
+  const repairs = new Map(codecs.filter(isRepair).map(({ fmtp = '', payloadType }) => [Number(/apt=(\d+)/.exec(fmtp)?.[1]), payloadType]));
+  return codecs
+    .filter((codec) => !isRepair(codec))
+    .map((codec) => ({
+      ...codec,
+      feedback: (lines.rtcpFb ?? [])
+        .filter(({ payload }) => payload === codec.payloadType || String(payload) === '*')
+        .map(({ type, subtype }) => (subtype ? `${type} ${subtype}` : type)),
+      repairType: repairs.get(codec.payloadType) ?? null,
+    }));
+}
+
+function readSource({ ssrcs, ssrcGroups }: SplitMedia): RtcSource | null {
+  const [first, second] = String(ssrcGroups?.find(({ semantics }) => semantics === 'FID')?.ssrcs ?? ssrcs?.[0]?.id).split(' ');
+  const ssrc = parseSdpInteger(first, 0xffff_ffff);
+  return ssrc === null ? null : { ssrc, repairSsrc: parseSdpInteger(second, 0xffff_ffff) };
+}
+
+/** Repeats the transport on every m-line, as browsers do. The first one carries the candidates. */
+export function writeRtcDescription(description: RtcDescription, sessionId: number, version: number): string {
+  const { transport, candidates, sections } = description;
+  const used = sections.filter((section) => !section.isRejected);
+  let shared = `a=ice-ufrag:${transport.ufrag}\r\na=ice-pwd:${transport.password}\r\na=ice-options:trickle\r\n`;
+  for (const { algorithm, value } of transport.fingerprints) shared += `a=fingerprint:${algorithm} ${value}\r\n`;
+  shared += `a=setup:${transport.setup}\r\n`;
+  let text = `v=0\r\no=- ${sessionId} ${version} IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n${transport.isLite ? 'a=ice-lite\r\n' : ''}`;
+  text += `a=group:BUNDLE ${used.map(({ mid }) => mid).join(' ')}\r\na=extmap-allow-mixed\r\na=msid-semantic: WMS *\r\n`;
+  for (const section of sections) {
+    const { kind, mid, protocol, formats, codecs } = section;
+    const types = codecs.flatMap(({ payloadType, repairType }) => (repairType === null ? [payloadType] : [payloadType, repairType]));
+    text += `m=${kind} ${section.isRejected ? 0 : 9} ${protocol} ${types.join(' ') || formats}\r\nc=IN IP4 0.0.0.0\r\n`;
+    if (section.rateBpsMax !== null) text += `b=TIAS:${section.rateBpsMax}\r\n`;
+    text += `a=mid:${mid}\r\n${shared}`;
+    if (section.isRejected) text += 'a=inactive\r\n';
+    else if (kind === 'application') text += 'a=sctp-port:5000\r\na=max-message-size:262144\r\n';
+    else text += `a=rtcp-mux\r\n${description.hasReducedRtcp ? 'a=rtcp-rsize\r\n' : ''}${writeMedia(section)}`;
+    if (section !== used[0]) continue;
+    for (const line of candidates) text += `a=${line}\r\n`;
+    if (description.hasAllCandidates) text += 'a=end-of-candidates\r\n';
+  }
+  return text;
+}
+
+function writeMedia({ kind, sends, receives, codecs, extensions, source, stream, simulcast }: RtcSection): string {
+  let text = `a=${sends ? (receives ? 'sendrecv' : 'sendonly') : receives ? 'recvonly' : 'inactive'}\r\n`;
+  for (const [uri, name] of NAMES) if (extensions[name] !== 0) text += `a=extmap:${extensions[name]} ${uri}\r\n`;
+  for (const codec of codecs) {
+    const { payloadType, repairType, clockRateHz } = codec;
+    text += writeCodec(codec);
+    for (const feedback of codec.feedback) text += `a=rtcp-fb:${payloadType} ${feedback}\r\n`;
+    if (repairType !== null) text += writeCodec({ payloadType: repairType, name: 'rtx', clockRateHz, fmtp: `apt=${payloadType}` });
+  }
+  const msid = `msid:${stream} ${stream}-${kind}\r\n`;
+  if (stream !== null) text += `a=${msid}`;
+  if (stream !== null && source !== null) {
+    const ssrcs = source.repairSsrc === null ? [source.ssrc] : [source.ssrc, source.repairSsrc];
+    if (ssrcs.length > 1) text += `a=ssrc-group:FID ${ssrcs.join(' ')}\r\n`;
+    for (const ssrc of ssrcs) text += `a=ssrc:${ssrc} cname:${stream}\r\na=ssrc:${ssrc} ${msid}`;
+  }
+  if (simulcast === null) return text;
+  for (const rid of simulcast.rids) text += `a=rid:${rid} ${simulcast.direction}\r\n`;
+  const marked = simulcast.rids.map((rid) => (simulcast.paused?.includes(rid) ? `~${rid}` : rid));
+  return `${text}a=simulcast:${simulcast.direction} ${marked.join(';')}\r\n`;
+}

@@ -1,0 +1,163 @@
+// Generates packet scripts that need no file: tones, opaque audio and synthetic video, from a named profile or from
+// parameters. Bitrates include the IPv4, UDP and RTP headers (packet-script.ts). The output is deterministic; the
+// engine adds each stream's SSRC, initial sequence number and timestamp. sources-files.ts builds scripts from files.
+
+import { encodeG711, type G711Law } from './codec/g711.ts';
+import { h263Payloads } from './codec/h263.ts';
+import { h264Frame, h264Payloads } from './codec/h264.ts';
+import { slicedFrame } from './codec/video/h264-slices.ts';
+import type { FrameHeight } from './codec/video/types.ts';
+import { vp8Frame, vp8Payloads } from './codec/vp8.ts';
+import { type PacketScript, type ScriptPacket, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import type { AudioCodec, VideoCodec } from './stream-options.ts';
+
+export interface PatternInit {
+  readonly codec: AudioCodec;
+  /** Must be valid according to stream-scripts.ts. */
+  readonly ptimeMs: number;
+  /** Approximate payload size of each packet. Opus defaults to 32 kbit/s, and the other codecs have a fixed rate. */
+  readonly bytes?: number;
+}
+
+export interface VideoInit {
+  readonly codec: VideoCodec;
+  /** Bitrate on the wire. */
+  readonly bitsPerSecond: number;
+  readonly framesPerSecond: number;
+  /** Frames from one keyframe to the next. */
+  readonly gop: number;
+  /** Maximum RTP payload size, from 64 to 1,400. */
+  readonly packetBytesMax: number;
+  /** Generates decodable H.264. Requires packets of at least 400 bytes. */
+  readonly isDecodable?: boolean | undefined;
+}
+
+export const RTP_PROFILES = ['audio-80k', 'video-150k'] as const;
+export type RtpProfile = (typeof RTP_PROFILES)[number];
+
+const VIDEO_CLOCK_HZ = 90_000;
+/** Every packet holds a whole number of periods, so the tone is continuous. */
+const TONE_HZ = 400;
+/** About -20 dBm0, the level of speech. */
+const TONE_AMPLITUDE = 3200;
+/** Opus configurations: fullband speech in frames of 10 and 20 ms (RFC 6716, 3.1). */
+const OPUS_10_MS = 14 << 3;
+const OPUS_20_MS = 15 << 3;
+/** Code 3: several frames of equal size (RFC 6716, 3.2.5). */
+const OPUS_CODE_3 = 3;
+/** Approximate size of a keyframe relative to a delta frame. */
+const KEYFRAME_WEIGHT = 4;
+/** Fraction of the frame interval over which its packets are spread, as an encoder's pacer would. */
+const SPREAD_FRACTION = 0.8;
+
+/** Returns the RTP clock rate. For G.722 it is half the sampling rate (RFC 3551, 4.5.2). */
+export const audioClockHz = (codec: AudioCodec): number => (codec === 'opus' ? 48_000 : codec === 'G7221' ? 16_000 : 8000);
+
+/**
+ * Builds a one-packet script: a 400 Hz tone for G.711, or a byte pattern for other codecs. `audio-80k` is PCMU at 20
+ * ms: 50 packets of 200 bytes per second.
+ */
+export function patternScript({ codec, ptimeMs, bytes }: PatternInit): PacketScript {
+  const clockRateHz = audioClockHz(codec);
+  const ticks = (clockRateHz * ptimeMs) / 1000;
+  const payload = payloadOf(codec, ptimeMs, ticks, bytes);
+  return {
+    kind: 'audio',
+    codec,
+    clockRateHz,
+    packets: [{ dueMs: 0, timestamp: 0, marker: false, payload }],
+    cycleMs: ptimeMs,
+    cycleTicks: ticks,
+  };
+}
+
+function payloadOf(codec: PatternInit['codec'], ptimeMs: number, ticks: number, bytes: number | undefined): Uint8Array {
+  if (codec === 'PCMU' || codec === 'PCMA') return tone(codec, ticks);
+  if (codec === 'opus') return opusPattern(ptimeMs, bytes ?? ptimeMs * 4);
+  return Uint8Array.from({ length: bytes ?? 0 }, (_, index) => (index * 73) & 0xff);
+}
+
+function tone(law: G711Law, samples: number): Uint8Array {
+  const wave = Int16Array.from({ length: samples }, (_, n) => Math.round(TONE_AMPLITUDE * Math.sin((2 * Math.PI * TONE_HZ * n) / 8000)));
+  return encodeG711(law, wave);
+}
+
+/** Builds a well-formed Opus packet (RFC 6716, 3) whose frames would decode to noise. */
+function opusPattern(ptimeMs: number, bytes: number): Uint8Array {
+  const [config, frameMs] = ptimeMs % 20 === 0 ? [OPUS_20_MS, 20] : [OPUS_10_MS, 10];
+  const frames = Math.max(1, Math.round(ptimeMs / frameMs));
+  const header = frames === 1 ? [config] : [config | OPUS_CODE_3, frames];
+  const frameBytes = Math.max(1, Math.floor((bytes - header.length) / frames));
+  return Uint8Array.from({ length: header.length + frames * frameBytes }, (_, index) => header[index] ?? (index * 73) & 0xff);
+}
+
+/**
+ * Builds synthetic video with one group of pictures per cycle. The first frame is a keyframe, four times as large as
+ * the others. Each frame compensates for the previous one's size error, so a cycle is accurate to a few bytes.
+ */
+export function videoScript(init: VideoInit): PacketScript {
+  const { codec, bitsPerSecond, framesPerSecond, gop } = init;
+  const deltaFrameBytes = (bitsPerSecond * gop) / (8 * framesPerSecond * (gop - 1 + KEYFRAME_WEIGHT));
+  const packets: ScriptPacket[] = [];
+  let budgetBytes = 0;
+  for (let frame = 0; frame < gop; frame++) {
+    budgetBytes += deltaFrameBytes * (frame === 0 ? KEYFRAME_WEIGHT : 1);
+    const payloads = framePayloads(init, frame, budgetBytes);
+    budgetBytes -= wireBytes(payloads);
+    for (const [index, payload] of payloads.entries()) {
+      packets.push({
+        dueMs: ((frame + (SPREAD_FRACTION * index) / payloads.length) * 1000) / framesPerSecond,
+        timestamp: Math.round((frame * VIDEO_CLOCK_HZ) / framesPerSecond),
+        marker: index === payloads.length - 1,
+        payload,
+      });
+    }
+  }
+  const cycleTicks = Math.round((gop * VIDEO_CLOCK_HZ) / framesPerSecond);
+  return {
+    kind: 'video',
+    codec,
+    clockRateHz: VIDEO_CLOCK_HZ,
+    packets,
+    cycleMs: (gop * 1000) / framesPerSecond,
+    cycleTicks,
+    beginsWithKeyframe: true,
+  };
+}
+
+/** `wanted` is the frame's size on the wire. */
+function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Array[] {
+  const { codec, gop, packetBytesMax, isDecodable } = init;
+  if (codec === 'H264' && isDecodable) {
+    const packing = { unitBytesMax: packetBytesMax, overheadBytes: WIRE_OVERHEAD_BYTES };
+    return slicedFrame({ height: heightOf(init), sinceKey: frame, bytes: wanted, isExact: frame === gop - 1, ...packing });
+  }
+  const isKeyframe = frame === 0;
+  return fitFrame(wanted, (bytes) => {
+    if (codec === 'H264') return h264Payloads(h264Frame({ isKeyframe, frameNumber: frame, bytes }), packetBytesMax);
+    if (codec === 'H263') return h263Payloads({ isKeyframe, frameNumber: frame, bytes }, packetBytesMax);
+    // Picture IDs have 7 bits and must not jump when the cycle repeats.
+    return vp8Payloads(vp8Frame({ isKeyframe, bytes }), packetBytesMax, gop % 128 === 0 ? frame & 0x7f : null);
+  });
+}
+
+/** Approximates the resolution that room systems send at a bitrate. Level 3.1 is limited to 720 lines at 30 frames per second. */
+function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): FrameHeight {
+  if (bitsPerSecond < 256_000) return 180;
+  return bitsPerSecond < 768_000 || framesPerSecond > 30 ? 360 : 720;
+}
+
+const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);
+
+/** Builds a frame of about `wanted` bytes on the wire. The first pass measures the header overhead, and the second subtracts it. */
+function fitFrame(wanted: number, packetsOf: (bytes: number) => Uint8Array[]): Uint8Array[] {
+  const whole = Math.max(1, Math.round(wanted));
+  const headers = wireBytes(packetsOf(whole)) - whole;
+  return packetsOf(whole - headers);
+}
+
+/** Builds a named profile: 80 kbit/s PCMU, or 150 kbit/s VP8 at 15 frames per second. */
+export function profileScript(profile: RtpProfile): PacketScript {
+  if (profile === 'audio-80k') return patternScript({ codec: 'PCMU', ptimeMs: 20 });
+  return videoScript({ codec: 'VP8', bitsPerSecond: 150_000, framesPerSecond: 15, gop: 30, packetBytesMax: 1200 });
+}

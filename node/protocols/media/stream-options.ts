@@ -1,0 +1,68 @@
+// Schemas for one media stream in a scenario: a named profile (audio-80k, video-150k), or an explicit codec, packet
+// time, bitrate and source. The `sip`, `h323` and `rtp` types share them, and stream-scripts.ts turns them into
+// packets.
+
+import { z } from 'zod';
+import { durationSchema } from '../../plan/option-schemas.ts';
+
+/** '150k', '1.5M', or a number of bits per second. */
+export const bitrateSchema = z
+  .union([z.int().positive(), z.string().regex(/^\d+(\.\d+)?[kM]?$/, 'expected bits per second such as 150k or 1.5M')])
+  .transform((configured) => {
+    const text = String(configured);
+    const factor = text.endsWith('k') ? 1e3 : text.endsWith('M') ? 1e6 : 1;
+    return Math.round(Number.parseFloat(text) * factor);
+  })
+  .meta({ description: 'Bits per second: 150k, 1.5M, 64000.' });
+
+export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
+export type VideoCodec = 'VP8' | 'H264' | 'H263';
+
+/** `others` lists the codecs that the protocol supports besides PCMU. */
+export const audioSchemaOf = (others: readonly AudioCodec[]) =>
+  z.union([
+    z.literal(false).describe('No audio.'),
+    z.literal('audio-80k').describe('PCMU, 20 ms: 80 kbit/s on the wire.'),
+    z.strictObject({
+      codec: z.enum(['PCMU', ...others]).default('PCMU'),
+      accept: z
+        .array(z.enum(['PCMU', ...others]))
+        .max(others.length + 1)
+        .optional()
+        .describe('Additional codecs to offer, in order of preference.'),
+      packetTime: durationSchema.default(20).describe('Packet duration, unless the peer requests another (a=ptime).'),
+      file: z
+        .string()
+        .optional()
+        .describe(
+          'Audio file to loop, relative to the scenario: WAV for G.711, raw frames for G722 and G729. Default: a tone or a pattern.',
+        ),
+      pcap: z.string().optional().describe('Packet capture, relative to the scenario, whose RTP is replayed with its original timing.'),
+      bitrate: bitrateSchema.optional().describe('opus only: bits per second of payload, default 32k.'),
+    }),
+  ]);
+
+export const audioSchema = audioSchemaOf(['PCMA', 'opus', 'G722', 'G729']);
+
+/** Keys common to all video codecs. */
+export const videoKeys = {
+  bitrate: bitrateSchema.default(150_000).describe('Bitrate on the wire, including headers.'),
+  framesPerSecond: z.number().min(1).max(120).default(15),
+  keyframeEvery: durationSchema.default(2000),
+  pcap: z.string().optional(),
+};
+
+export const videoSchema = z.union([
+  z.literal(false).describe('No video.'),
+  z.literal('video-150k').describe('VP8, 15 frames/s, 150 kbit/s on the wire.'),
+  z.strictObject({ codec: z.enum(['VP8', 'H264']).default('VP8'), ...videoKeys }),
+]);
+
+export type AudioOptions = Exclude<z.output<typeof audioSchema>, false | string>;
+export type VideoOptions = z.output<z.ZodObject<typeof videoKeys>> & {
+  codec: VideoCodec;
+  accept?: VideoCodec[] | undefined;
+  /** Set by the endpoint type, not by the scenario. See `VideoInit`. */
+  isDecodable?: boolean;
+};
+export type StreamOptions = z.output<typeof audioSchema> | 'video-150k' | VideoOptions;

@@ -1,0 +1,232 @@
+// Turns a stream's options (stream-options.ts) into the codecs and payload types offered in SDP, and a packet script
+// for each codec that may be negotiated. The caller reads the files, and errors name the file concerned.
+
+import type { Problem, Result } from '../../base/errors.ts';
+import type { SdpCodec } from './sdp/sdp.ts';
+import { PAYLOAD_BYTES_MAX, type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import { patternScript, profileScript, videoScript } from './sources.ts';
+import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
+import type { AudioCodec, AudioOptions, StreamOptions, VideoCodec, VideoOptions } from './stream-options.ts';
+
+/** Static payload types follow RFC 3551. Dynamic ones follow most browsers and phones. */
+const CODECS: Readonly<Record<AudioCodec | VideoCodec, SdpCodec>> = {
+  PCMU: { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
+  PCMA: { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
+  G722: { payloadType: 9, name: 'G722', clockRateHz: 8000 },
+  G7221: { payloadType: 102, name: 'G7221', clockRateHz: 16_000, fmtp: 'bitrate=32000' },
+  G729: { payloadType: 18, name: 'G729', clockRateHz: 8000 },
+  opus: { payloadType: 111, name: 'opus', clockRateHz: 48_000, channels: 2, fmtp: 'useinbandfec=1' },
+  VP8: { payloadType: 96, name: 'VP8', clockRateHz: 90_000 },
+  H263: { payloadType: 34, name: 'H263', clockRateHz: 90_000 },
+  H264: { payloadType: 97, name: 'H264', clockRateHz: 90_000, fmtp: 'packetization-mode=1;profile-level-id=42e01f' },
+};
+
+const PROFILE_CODEC = { 'audio-80k': CODECS.PCMU, 'video-150k': CODECS.VP8 } as const;
+const OPUS_BPS = 32_000;
+/** Video payload size. With all headers, a packet stays below the IPv6 minimum MTU of 1,280 bytes. */
+const VIDEO_PACKET_BYTES = 1_200;
+/** For the constant-rate codecs. */
+const BYTES_PER_MS = { PCMU: 8, PCMA: 8, G722: 8, G7221: 4, G729: 1 } as const;
+/** Frame duration. A packet contains whole frames. */
+const FRAME_MS = { PCMU: 1, PCMA: 1, G722: 1, G7221: 20, G729: 10, opus: 10 } as const;
+const OPUS_MS_MAX = 120;
+/** Tolerance by which the smallest possible frames may exceed the configured bitrate. */
+const BITRATE_EXCESS_MAX = 0.01;
+/** A capture's packet rate is unknown until it is read, so that of 20 ms audio is assumed. */
+const CAPTURE_PACKETS_PER_S = 50;
+
+type EnabledStreamOptions = Exclude<StreamOptions, false>;
+const isVideo = (configured: AudioOptions | VideoOptions): configured is VideoOptions => 'framesPerSecond' in configured;
+
+/** Returns the codecs in order of preference, without duplicates. */
+export function codecsOf(configured: EnabledStreamOptions): readonly SdpCodec[] {
+  if (typeof configured === 'string') return [PROFILE_CODEC[configured]];
+  const names = [configured.codec, ...(configured.accept ?? [])];
+  return [...new Set(names)].map((name) => CODECS[name]);
+}
+
+/**
+ * Returns a script for each codec of `codecsOf`, keyed by upper-case name. A capture yields only its own codec. Throws
+ * a descriptive error for a bad file.
+ */
+export function scriptsOf(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ReadonlyMap<string, PacketScript> {
+  const scripts = new Map<string, PacketScript>();
+  for (const { name } of codecsOf(configured)) {
+    const script = typeof configured === 'string' ? profileScript(configured) : scriptOf(configured, name as keyof typeof CODECS, readFile);
+    if (script !== null) scripts.set(name.toUpperCase(), script);
+  }
+  return scripts;
+}
+
+/** Returns the script for a codec of `codecsOf` and the packet time that the peer requests (a=ptime). */
+export type ScriptSelector = (codec: string, packetTimeMs: number | null) => PacketScript | null;
+
+/** Only multiples of this are honored. Phones request no others, and it keeps the cache small. */
+const PTIME_STEP_MS = 10;
+
+/** Reads and caches each file immediately. Throws a descriptive error for a bad one. */
+export function createScriptSelector(configured: EnabledStreamOptions, readFile: (path: string) => Uint8Array): ScriptSelector {
+  const files = new Map<string, Uint8Array>();
+  const read = (path: string): Uint8Array => {
+    const bytes = files.get(path) ?? readFile(path);
+    files.set(path, bytes);
+    return bytes;
+  };
+  const defaults = scriptsOf(configured, read);
+  const options: Exclude<EnabledStreamOptions, 'audio-80k'> = configured === 'audio-80k' ? { codec: 'PCMU', packetTime: 20 } : configured;
+  const byPacketTime = new Map<string, PacketScript | null>();
+  return (codec, packetTimeMs) => {
+    const script = defaults.get(codec.toUpperCase()) ?? null;
+    if (script === null || packetTimeMs === null || packetTimeMs % PTIME_STEP_MS !== 0) return script;
+    if (typeof options === 'string' || isVideo(options) || options.pcap !== undefined || options.packetTime === packetTimeMs) return script;
+    const name = script.codec as AudioCodec;
+    const one: AudioOptions = { ...options, codec: name, accept: [], packetTime: packetTimeMs };
+    if (audioProblems(one).length > 0) return script;
+    const key = `${name} ${packetTimeMs}`;
+    if (!byPacketTime.has(key)) byPacketTime.set(key, scriptOf(one, name, read));
+    return byPacketTime.get(key) ?? null;
+  };
+}
+
+function scriptOf(
+  configured: AudioOptions | VideoOptions,
+  name: keyof typeof CODECS,
+  readFile: (path: string) => Uint8Array,
+): PacketScript | null {
+  if (configured.pcap !== undefined) {
+    if (name !== configured.codec) return null;
+    const kind = isVideo(configured) ? 'video' : 'audio';
+    const { clockRateHz } = CODECS[name];
+    return scriptIn(configured.pcap, pcapScript({ bytes: readFile(configured.pcap), kind, codec: name, clockRateHz }));
+  }
+  if (isVideo(configured)) return syntheticVideo({ ...configured, codec: name as VideoCodec });
+  const codec = name as AudioCodec;
+  const { file, packetTime: ptimeMs } = configured;
+  if (file === undefined) return patternScript({ codec, ptimeMs, bytes: packetBytes(configured, codec) });
+  const bytes = readFile(file);
+  if (codec === 'PCMU' || codec === 'PCMA') return scriptIn(file, wavScript({ bytes, codec, ptimeMs }));
+  return scriptIn(
+    file,
+    framesScript({ bytes, codec: codec as 'G722' | 'G7221' | 'G729', ptimeMs, packetBytes: packetBytes(configured, codec) }),
+  );
+}
+
+/** RTP payload size. */
+const packetBytes = ({ bitrate = OPUS_BPS, packetTime }: AudioOptions, codec: AudioCodec): number =>
+  codec === 'opus' ? Math.round((bitrate * packetTime) / 8000) : BYTES_PER_MS[codec] * packetTime;
+
+const syntheticVideo = ({ codec, bitrate, framesPerSecond, keyframeEvery, isDecodable }: VideoOptions): PacketScript =>
+  videoScript({
+    codec,
+    bitsPerSecond: bitrate,
+    framesPerSecond,
+    gop: Math.max(1, Math.round((framesPerSecond * keyframeEvery) / 1000)),
+    packetBytesMax: VIDEO_PACKET_BYTES,
+    isDecodable,
+  });
+
+function scriptIn(path: string, result: ScriptResult): PacketScript {
+  if (result.ok) return result.script;
+  throw new Error(`${path}: ${result.failure.detail} (${result.failure.kind})`);
+}
+
+/** Returns the stream's packet rate, or 0 if it is disabled. */
+export function streamPacketsPerSecond(configured: StreamOptions): number {
+  if (configured === false) return 0;
+  if (typeof configured === 'string') return scriptPacketsPerSecond(profileScript(configured));
+  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S;
+  return isVideo(configured) ? scriptPacketsPerSecond(syntheticVideo(configured)) : 1000 / configured.packetTime;
+}
+
+/** Returns the stream's bitrate, including RTP, UDP and IP headers. A capture is assumed to have full-size packets. */
+export function streamBitsPerSecond(configured: StreamOptions): number {
+  if (configured === false) return 0;
+  if (typeof configured === 'string') return scriptBitsPerSecond(profileScript(configured));
+  if (configured.pcap !== undefined) return CAPTURE_PACKETS_PER_S * VIDEO_PACKET_BYTES * 8;
+  if (isVideo(configured)) return configured.bitrate;
+  return ((packetBytes(configured, configured.codec) + WIRE_OVERHEAD_BYTES) * 8 * 1000) / configured.packetTime;
+}
+
+/**
+ * Checks for missing or unplayable files, sources that do not match the codec, and values that yield no valid packets.
+ * `key` is the stream's path in the scenario.
+ */
+export function checkStreamFiles(configured: StreamOptions, key: string, files: MediaFileAccess): Problem[] {
+  if (configured === false || typeof configured === 'string') return [];
+  const problems: Problem[] = [];
+  const addProblem = (name: string, message: string, hint: string): void => {
+    problems.push({ code: 'QUILT_MEDIA_FILE', message, key: `${key}.${name}`, hint });
+  };
+  const file = isVideo(configured) ? undefined : configured.file;
+  for (const [name, path] of Object.entries({ file, pcap: configured.pcap })) {
+    if (path !== undefined && !files.fileExists(path))
+      addProblem(name, `file not found: ${path}`, 'paths are relative to the scenario file');
+  }
+  if (file !== undefined && configured.pcap !== undefined) addProblem('pcap', 'a stream can have only one source', 'remove file or pcap');
+  if (file !== undefined && !isVideo(configured)) {
+    const kinds = new Set(codecsOf(configured).map(({ name }) => (name === 'PCMA' ? 'PCMU' : name)));
+    if (kinds.has('opus')) addProblem('file', 'opus cannot be played from a file', 'use another codec, or a pcap of opus');
+    else if (kinds.size > 1)
+      addProblem(
+        'file',
+        'a file is either a WAV for G.711 or raw frames of one other codec',
+        'remove the codecs that do not match the file from accept',
+      );
+  }
+  if (configured.pcap === undefined) {
+    const numbers = isVideo(configured) ? videoProblems(configured) : audioProblems(configured);
+    problems.push(...numbers.map((problem) => ({ ...problem, key: `${key}.${problem.key}` })));
+  }
+  if (problems.length === 0 && (file ?? configured.pcap) !== undefined) {
+    try {
+      scriptsOf(configured, (path) => bytesIn(path, files));
+    } catch (error) {
+      addProblem(file === undefined ? 'pcap' : 'file', (error as Error).message, 'the file is not transcoded, so it must match the stream');
+    }
+  }
+  return problems;
+}
+
+export interface MediaFileAccess {
+  readonly fileExists: (path: string) => boolean;
+  readonly read: (path: string) => Result<Uint8Array>;
+}
+
+function bytesIn(path: string, files: MediaFileAccess): Uint8Array {
+  const bytes = files.read(path);
+  if (!bytes.ok) throw new Error(bytes.problems[0]?.message ?? `${path} cannot be read`);
+  return bytes.value;
+}
+
+function audioProblems(configured: AudioOptions): Problem[] {
+  const { packetTime } = configured;
+  const problems: Problem[] = [];
+  const addProblem = (key: string, message: string, hint: string): void => {
+    problems.push({ code: 'QUILT_MEDIA_STREAM', message, key, hint });
+  };
+  for (const { name } of codecsOf(configured)) {
+    const codec = name as AudioCodec;
+    const frameMs = FRAME_MS[codec];
+    const bytes = packetBytes(configured, codec);
+    if (packetTime < frameMs || packetTime % frameMs !== 0 || (codec === 'opus' && packetTime > OPUS_MS_MAX))
+      addProblem(
+        'packetTime',
+        `${name} does not support packets of ${packetTime} ms`,
+        `use a multiple of ${frameMs} ms${codec === 'opus' ? `, at most ${OPUS_MS_MAX} ms` : ''}`,
+      );
+    else if (bytes > PAYLOAD_BYTES_MAX)
+      addProblem(
+        codec === 'opus' ? 'bitrate' : 'packetTime',
+        `${name} packets would have ${bytes} bytes; the maximum is ${PAYLOAD_BYTES_MAX}`,
+        codec === 'opus' ? 'lower bitrate or packetTime' : 'lower packetTime',
+      );
+  }
+  return problems;
+}
+
+function videoProblems(configured: VideoOptions): Problem[] {
+  const least = Math.ceil(scriptBitsPerSecond(syntheticVideo(configured)));
+  if (least <= configured.bitrate * (1 + BITRATE_EXCESS_MAX)) return [];
+  const message = `the smallest ${configured.codec} frames at ${configured.framesPerSecond} frames/s need ${least} bit/s`;
+  return [{ code: 'QUILT_MEDIA_STREAM', message, key: 'bitrate', hint: 'raise bitrate or lower framesPerSecond' }];
+}

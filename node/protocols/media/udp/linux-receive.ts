@@ -1,0 +1,114 @@
+// Receives packets in batches with recvmmsg, into fixed slots. The kernel's receive time and drop count are read from
+// fixed offsets in the control data.
+
+import { createArena, writePointer } from './arena.ts';
+import { createKernelTimestamps } from './kernel-timestamps.ts';
+import type { AddressTable } from './addresses.ts';
+import type { LinuxCalls } from './linux-calls.ts';
+import {
+  CMSG_DATA,
+  CMSG_TYPE,
+  CONTROL_BYTES,
+  DROPS_CMSG_WORD,
+  IOV_LEN,
+  IOVEC_BYTES,
+  MMSGHDR_BYTES,
+  MMSGHDR_WORDS,
+  MSG_CONTROL,
+  MSG_CONTROLLEN,
+  MSG_DONTWAIT,
+  MSG_FLAGS,
+  MSG_IOV,
+  MSG_IOVLEN,
+  MSG_LEN,
+  MSG_NAME,
+  MSG_NAMELEN,
+  MSG_TRUNC,
+  SO_RXQ_OVFL,
+  SOCKADDR_BYTES,
+  SOCKADDR_IN6_BYTES,
+  TIMESTAMP_CMSG_WORD,
+} from './linux-layout.ts';
+import { readSockaddr } from './linux-sockaddr.ts';
+
+export interface BatchReceiverInit {
+  readonly calls: LinuxCalls;
+  readonly addresses: AddressTable;
+  readonly nowMs: () => number;
+  /** Packets per call, and the maximum size of each. */
+  readonly slots: number;
+  readonly slotBytes: number;
+  /** Whether unknown senders are added to the address table (signaling responds to anyone) or left unknown (media does not). */
+  readonly unknownSenders: 'add' | 'leave';
+}
+
+export interface BatchReceiver {
+  readonly bytes: Uint8Array;
+  /** Fills the slots from a socket and returns the number of packets. */
+  receive(fd: number): number;
+  offsetAt(slot: number): number;
+  /** Negative if the packet was longer than a slot. */
+  lengthAt(slot: number): number;
+  /** Returns the index of the sender's address, or -1 if it is unknown. */
+  fromAt(slot: number): number;
+  /** Like `fromAt` for the packet at an offset, but adds an unknown sender. Returns -1 if the table is full. */
+  addSender(offset: number): number;
+  /** Receive time on the worker's clock. */
+  receivedAtMs(slot: number): number;
+  /** Returns the socket's drop counter as of this packet, or -1 if there have been no drops. */
+  dropsAt(slot: number): number;
+}
+
+export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes, unknownSenders }: BatchReceiverInit): BatchReceiver {
+  const iovsAt = slots * MMSGHDR_BYTES;
+  const namesAt = iovsAt + slots * IOVEC_BYTES;
+  const controlsAt = namesAt + slots * SOCKADDR_BYTES;
+  const bytesAt = controlsAt + slots * CONTROL_BYTES;
+  const arena = createArena(calls, bytesAt + slots * slotBytes);
+  const { words } = arena;
+  const base = arena.addressOf(0);
+  const stamps = createKernelTimestamps(calls, nowMs);
+  const look = unknownSenders === 'add' ? addresses.add : addresses.find;
+  /** Number of slots whose length fields the kernel has overwritten. */
+  let used = slots;
+
+  for (let slot = 0; slot < slots; slot++) {
+    const header = slot * MMSGHDR_WORDS;
+    const iov = iovsAt + slot * IOVEC_BYTES;
+    writePointer(words, header + MSG_NAME, arena.addressOf(namesAt + slot * SOCKADDR_BYTES));
+    writePointer(words, header + MSG_IOV, arena.addressOf(iov));
+    words[header + MSG_IOVLEN] = 1;
+    writePointer(words, header + MSG_CONTROL, arena.addressOf(controlsAt + slot * CONTROL_BYTES));
+    writePointer(words, iov / 4, arena.addressOf(bytesAt + slot * slotBytes));
+    words[iov / 4 + IOV_LEN] = slotBytes;
+  }
+
+  return {
+    bytes: arena.bytes,
+    receive(fd) {
+      for (let slot = 0; slot < used; slot++) {
+        words[slot * MMSGHDR_WORDS + MSG_NAMELEN] = SOCKADDR_IN6_BYTES;
+        words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] = CONTROL_BYTES;
+      }
+      // A read error (a pending ICMP error) counts as no packets. The next call continues after it.
+      used = Math.max(0, calls.recvmmsg(fd, base, slots, MSG_DONTWAIT, 0));
+      if (used > 0) stamps.begin();
+      return used;
+    },
+    offsetAt: (slot) => bytesAt + slot * slotBytes,
+    lengthAt(slot) {
+      const header = slot * MMSGHDR_WORDS;
+      const length = words[header + MSG_LEN] as number;
+      return ((words[header + MSG_FLAGS] as number) & MSG_TRUNC) === 0 ? length : -length;
+    },
+    fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, look),
+    addSender: (offset) => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
+    receivedAtMs: (slot) => stamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
+    dropsAt(slot) {
+      const length = words[slot * MMSGHDR_WORDS + MSG_CONTROLLEN] as number;
+      const at = (controlsAt + slot * CONTROL_BYTES) / 4 + DROPS_CMSG_WORD;
+      if (length <= DROPS_CMSG_WORD * 4 || words[at + CMSG_TYPE] !== SO_RXQ_OVFL) return -1;
+      return (words[at + CMSG_DATA] as number) >>> 0;
+    },
+  };
+}

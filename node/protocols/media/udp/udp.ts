@@ -1,0 +1,60 @@
+// The protocol-independent UDP interface: sockets that send and receive in batches, served by one loop per process.
+// linux.ts implements it with sendmmsg, recvmmsg and epoll, and dgram.ts portably with node:dgram. Signaling
+// and media share it. The packet engine's zero-copy interface is in protocols/media/packet-batch.ts.
+
+/** A packet's source or destination. Addresses are interned per network, so they can be compared with `===`. */
+export interface NetAddress {
+  /** IPv4 or IPv6 literal without brackets. */
+  readonly host: string;
+  readonly port: number;
+  readonly family: 4 | 6;
+  /**
+   * A small integer for indexing tables, unique in its network. Code that stores it must also retain this object, or
+   * the index may be reassigned.
+   */
+  readonly index: number;
+}
+
+export interface UdpSocketInit {
+  /** Local IP literal, or '0.0.0.0' or '::' for any. */
+  readonly host: string;
+  /** 0 picks a free port. */
+  readonly port: number;
+  /** SO_RCVBUF and SO_SNDBUF. The kernel may grant less. */
+  readonly receiveBufferBytes?: number;
+  readonly sendBufferBytes?: number;
+  /**
+   * `bytes` is valid only during the callback. `atMs` is the kernel's receive time on the worker's clock, or the read
+   * time if that is unknown.
+   */
+  readonly onPacket: (bytes: Uint8Array, from: NetAddress, atMs: number) => void;
+}
+
+export interface UdpSocket {
+  readonly local: NetAddress;
+  /** Copies `bytes` (at most 65,507) and sends them in order, no later than the end of this event loop iteration. */
+  readonly send: (bytes: Uint8Array, to: NetAddress) => void;
+  /** Passes all queued packets to the kernel immediately. */
+  readonly flush: () => void;
+  readonly close: () => void;
+}
+
+/** Running totals, read once per second. */
+export interface UdpCounters {
+  readonly packetsSent: number;
+  readonly packetsReceived: number;
+  /** Sends that the kernel rejected (buffer full, no route), by errno name. */
+  readonly sendFailures: ReadonlyMap<string, number>;
+  /** Packets dropped because a local socket buffer was full (SO_RXQ_OVFL). They are the generator's fault. */
+  readonly receiveDrops: number;
+}
+
+export interface UdpNetwork {
+  readonly kind: 'mmsg' | 'dgram';
+  /** Throws with a Node-style `code` (EADDRINUSE, EADDRNOTAVAIL, EMFILE) if the socket cannot be opened. */
+  readonly open: (init: UdpSocketInit) => UdpSocket | Promise<UdpSocket>;
+  /** Throws if `host` is not an IP literal. */
+  readonly address: (host: string, port: number) => NetAddress;
+  readonly counters: () => UdpCounters;
+  readonly close: () => void;
+}

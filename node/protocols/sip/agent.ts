@@ -1,0 +1,119 @@
+// One participant's SIP user agent. It places calls, accepts incoming ones within the call limit, registers, and sends
+// out-of-dialog requests. Closing it drops all of these at once.
+
+import { assert } from '../../base/assert.ts';
+import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
+import { sdpOf } from './body.ts';
+import type { BaseSipCall } from './call.ts';
+import type { SipCore, StackAgent } from './core.ts';
+import { calleeDialog } from './dialog.ts';
+import { AgentIdentity } from './identity.ts';
+import { SipAnsweringCall } from './incoming-call.ts';
+import { SipDialingCall } from './outgoing-call.ts';
+import type { SipPort } from './path.ts';
+import { AgentRegistration } from './registration.ts';
+import type { ServerTransaction } from './transaction/server-transactions.ts';
+import { negotiateSessionTimer } from './session-timer.ts';
+import { sendOutOfDialogRequest } from './out-of-dialog-request.ts';
+import type {
+  InviteInit,
+  SipOutgoingCall as OutgoingCallFace,
+  SipAgent,
+  SipAgentInit,
+  SipRegisterInit,
+  SipRegistration,
+  SipRequestInit,
+} from './types.ts';
+
+export class Agent implements SipAgent, StackAgent {
+  readonly contactUri: string;
+  readonly capabilityHeaders: readonly SipHeader[];
+  readonly #core: SipCore;
+  readonly #identity: AgentIdentity;
+  readonly #registrations = new Set<AgentRegistration>();
+  #isClosed = false;
+
+  constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
+    this.#core = core;
+    this.#identity = new AgentIdentity(core, port, init);
+    this.contactUri = this.#identity.contactUri;
+    this.capabilityHeaders = this.#identity.capabilityHeaders;
+  }
+
+  register(init: SipRegisterInit): SipRegistration {
+    assert(!this.#isClosed, 'register on a closed agent');
+    const registration = new AgentRegistration(this.#identity, init);
+    this.#registrations.add(registration);
+    return registration;
+  }
+
+  invite(init: InviteInit): OutgoingCallFace {
+    assert(!this.#isClosed, 'invite on a closed agent');
+    const call = new SipDialingCall(this.#identity, init);
+    const hasRoom = this.#hasRoom();
+    if (hasRoom) this.#add(call);
+    call.start(hasRoom);
+    return call;
+  }
+
+  request(init: SipRequestInit): void {
+    assert(!this.#isClosed, 'request on a closed agent');
+    sendOutOfDialogRequest(this.#identity, init);
+  }
+
+  onInvite(request: SipRequest, transaction: ServerTransaction, atMs: number): void {
+    const core = this.#core;
+    const { init } = this.#identity;
+    const reject = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
+      core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
+    const mergeKey = `${request.callId} ${request.fromTag} ${request.cseq}`;
+    if (core.merged.has(mergeKey)) return reject(482);
+    if (init.onInvite === undefined) return reject(480);
+    if (headerOf(request, 'contact') === undefined) return reject(400, undefined, 'Missing Contact');
+    if (!this.#hasRoom()) return reject(503);
+    const timer = negotiateSessionTimer(request, init.sessionTimer ?? null);
+    if (timer.kind === 'too-small') return reject(422, [{ name: 'min-se', value: String(timer.minS) }]);
+    const dialogOf = (localTag: string) => calleeDialog(request, localTag);
+    const call = new SipAnsweringCall(this.#identity, request, transaction, dialogOf, timer, mergeKey, atMs);
+    this.#add(call);
+    init.onInvite(call);
+  }
+
+  onMessage(request: SipRequest): void {
+    this.#identity.init.onMessage?.(sdpOf(request) ?? '', request);
+  }
+
+  #hasRoom(): boolean {
+    const { calls, limits, count } = this.#core;
+    if (calls.size < limits.calls) return true;
+    count('overload', 1);
+    return false;
+  }
+
+  #add(call: BaseSipCall): void {
+    this.#core.calls.set(call.localTag, call);
+    this.#identity.calls.add(call);
+  }
+
+  cut(): void {
+    const { init, port, calls } = this.#identity;
+    for (const call of [...calls]) call.cut();
+    if (init.localSocket === 'own') port.cut();
+    for (const registration of this.#registrations) if (registration.state() === 'registered') registration.refresh();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    const { init, port, calls } = this.#identity;
+    for (const call of [...calls]) call.drop();
+    for (const registration of this.#registrations) registration.drop();
+    this.#registrations.clear();
+    const { agents, agentOfPort, paths } = this.#core;
+    if (agents.get(init.contactUser) === this) agents.delete(init.contactUser);
+    if (init.localSocket !== 'own') return;
+    agentOfPort.delete(port);
+    paths.delete(port);
+    void port.close();
+  }
+}

@@ -1,0 +1,77 @@
+// Tracks the early dialogs that reliable provisional responses to one INVITE create (RFC 3262, 4), one per fork, each
+// with its RSeq order and PRACKs. Duplicate and out-of-order responses are dropped; the peer retransmits until it gets
+// its PRACK.
+
+import { formatRAck, numberHeader } from './codec/headers.ts';
+import type { SipResponse } from './codec/message.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { callerDialog, type SipDialog } from './dialog.ts';
+import type { AgentIdentity } from './identity.ts';
+import { newRequest } from './outgoing-request.ts';
+import { type SipHop, transmit } from './transmit.ts';
+
+interface EarlyDialog {
+  readonly dialog: SipDialog;
+  rseq: number;
+}
+
+/** Maximum number of forks per call. More indicate a broken peer. */
+const FORKS_MAX = 32;
+
+/** The call that sent the INVITE. */
+type ForkingCall = SipHop & ClientTransactionOwner & { readonly localTag: string };
+
+export class EarlyDialogs {
+  readonly #identity: AgentIdentity;
+  readonly #call: ForkingCall;
+  readonly #byTag = new Map<string, EarlyDialog>();
+
+  constructor(identity: AgentIdentity, call: ForkingCall) {
+    this.#identity = identity;
+    this.#call = call;
+  }
+
+  /** Sends the PRACK. Returns false if the response is not the next new one. */
+  acknowledge(response: SipResponse, inviteSeq: number): boolean {
+    const rseq = numberHeader(response, 'rseq');
+    if (typeof rseq !== 'number') return false;
+    const call = this.#call;
+    let early = this.#byTag.get(response.toTag);
+    if (early === undefined) {
+      if (this.#byTag.size >= FORKS_MAX) return false;
+      early = { dialog: callerDialog(call, response, call.requestUri), rseq };
+      this.#byTag.set(response.toTag, early);
+    } else {
+      if (rseq !== early.rseq + 1) return false;
+      early.rseq = rseq;
+    }
+    const { dialog } = early;
+    const { lines: own, core } = this.#identity;
+    const lines = `RAck: ${formatRAck({ rseq, cseq: inviteSeq, method: 'INVITE' })}\r\n${own}`;
+    this.#send(dialog, newRequest('PRACK', ++dialog.localSeq, lines, '', '', core.clock.nowMs()));
+    return true;
+  }
+
+  #send(dialog: SipDialog, request: SipOutgoingRequest): void {
+    const identity = this.#identity;
+    transmit(identity.core, identity.port, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
+  }
+
+  /** Handles the response to a PRACK. Only a challenge needs action. */
+  onResponse(request: SipOutgoingRequest, response: SipResponse): void {
+    const { status } = response;
+    const dialog = this.confirmed(response.toTag);
+    if (dialog === null || (status !== 401 && status !== 407) || !this.#identity.learnChallenge(request, response)) return;
+    request.cseq = ++dialog.localSeq;
+    this.#send(dialog, request);
+  }
+
+  isPrack(request: SipOutgoingRequest): boolean {
+    return request.method === 'PRACK';
+  }
+
+  /** Returns this fork's early dialog, whose CSeq includes the PRACKs, or null. */
+  confirmed(remoteTag: string): SipDialog | null {
+    return this.#byTag.get(remoteTag)?.dialog ?? null;
+  }
+}

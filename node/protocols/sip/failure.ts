@@ -1,0 +1,53 @@
+// Maps a final response, or the lack of one, to a failure with its cause and retry delay.
+
+import { parseSipRetryAfter } from './codec/headers.ts';
+import { headerOf, type SipResponse } from './codec/message.ts';
+import type { SipFailure, SipFailureCause } from './types.ts';
+
+const causes: Readonly<Record<number, SipFailureCause>> = {
+  401: 'auth-rejected',
+  403: 'auth-rejected',
+  404: 'not-found',
+  407: 'auth-rejected',
+  408: 'timeout',
+  410: 'not-found',
+  420: 'protocol',
+  421: 'protocol',
+  422: 'protocol',
+  423: 'protocol',
+  480: 'unavailable',
+  486: 'busy',
+  487: 'cancelled',
+  503: 'unavailable',
+  600: 'busy',
+  603: 'declined',
+  604: 'not-found',
+};
+
+/** A 403 counts as an authentication failure only if the request had credentials. */
+export function sipCauseOf(status: number, hasCredentials: boolean): SipFailureCause {
+  if (status === 403 && !hasCredentials) return 'rejected';
+  return causes[status] ?? (status >= 500 && status < 600 ? 'server-error' : 'rejected');
+}
+
+export function responseFailure(response: SipResponse, cause: SipFailureCause, atMs: number, startedAtMs: number): SipFailure {
+  const retryAfter = headerOf(response, 'retry-after');
+  const seconds = retryAfter === undefined ? undefined : parseSipRetryAfter(retryAfter)?.seconds;
+  return {
+    cause,
+    status: response.status,
+    reason: response.reason,
+    retryAfterMs: seconds === undefined ? null : seconds * 1000,
+    atMs,
+    responseMs: atMs - startedAtMs,
+  };
+}
+
+export const noResponseFailure = (cause: SipFailureCause, reason: string, atMs: number, startedAtMs: number): SipFailure => ({
+  cause,
+  status: null,
+  reason,
+  retryAfterMs: null,
+  atMs,
+  responseMs: atMs - startedAtMs,
+});

@@ -1,0 +1,123 @@
+// A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
+// constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
+
+import { formatAddress } from './codec/address.ts';
+import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
+import { bracketed } from './codec/text.ts';
+import { SDP_TYPE } from './body.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import type { SipCore } from './core.ts';
+import { AgentCredentials } from './credentials.ts';
+import { callerDialog } from './dialog.ts';
+import { newRequest } from './outgoing-request.ts';
+import type { SipPort } from './path.ts';
+import { headerLines, requestText } from './request-text.ts';
+import { transmit, transmitStatelessly } from './transmit.ts';
+import type { SipAgentInit } from './types.ts';
+
+export const SUPPORTED_SIP_METHODS = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'INFO', 'UPDATE', 'PRACK', 'MESSAGE'] as const;
+
+const ignoreResponses: ClientTransactionOwner = { onResponse: () => {}, onNoResponse: () => {} };
+
+/** It also takes over transactions whose call has ended, to handle late 2xx responses. */
+export class AgentIdentity implements ClientTransactionOwner {
+  readonly core: SipCore;
+  readonly port: SipPort;
+  readonly init: SipAgentInit;
+  readonly contactUri: string;
+  /** The address for From and To headers, without a tag. */
+  readonly fromAddress: string;
+  /** Route header of out-of-dialog requests. */
+  readonly routeLines: string;
+  /** Headers for every request. */
+  readonly lines: string;
+  /** Headers for requests that create or refresh a dialog. */
+  readonly inviteLines: string;
+  /** Additional INVITE headers for reliable provisional responses. */
+  readonly reliableLines: string;
+  readonly allowHeaders: readonly SipHeader[];
+  readonly capabilityHeaders: readonly SipHeader[];
+  /** Headers for 2xx responses to INVITE and UPDATE, and for provisional responses that create a dialog. */
+  readonly responseHeaders: readonly SipHeader[];
+  /** The calls in progress. */
+  readonly calls = new Set<{ drop(): void; cut(): void }>();
+  readonly #credentials: AgentCredentials;
+
+  constructor(core: SipCore, port: SipPort, init: SipAgentInit) {
+    this.core = core;
+    this.port = port;
+    this.init = init;
+    this.#credentials = new AgentCredentials(init.auth, core.random);
+    const { local } = port;
+    const transport = core.transport === 'udp' ? '' : `;transport=${core.transport}`;
+    this.contactUri = `sip:${init.contactUser}@${bracketed(local.host)}:${local.port}${transport}`;
+    this.fromAddress = formatAddress({ displayName: init.displayName ?? '', uri: init.aor, parameters: new Map() });
+    const proxy = init.outboundProxy;
+    this.routeLines = proxy !== null && /;lr(?:[;=?]|$)/i.test(proxy) ? `Route: <${proxy}>\r\n` : '';
+    const contact = `<${this.contactUri}>`;
+    const allow = SUPPORTED_SIP_METHODS.join(', ');
+    const reliable = init.reliableProvisionals ?? 'off';
+    const options = [...(reliable === 'off' ? [] : ['100rel']), ...(init.sessionTimer ? ['timer'] : [])].join(', ');
+    this.lines = headerLines([['User-Agent', init.userAgentName], ...(init.headers ?? [])]);
+    const supported = options === '' ? '' : `Supported: ${options}\r\n`;
+    this.inviteLines = `Contact: ${contact}\r\nAllow: ${allow}\r\n${supported}${this.lines}`;
+    this.reliableLines = reliable === 'required' ? 'Require: 100rel\r\n' : '';
+    const extensions = `100rel${init.sessionTimer ? ', timer' : ''}`;
+    this.allowHeaders = [{ name: 'allow', value: allow }];
+    this.capabilityHeaders = [
+      ...this.allowHeaders,
+      { name: 'supported', value: extensions },
+      { name: 'accept', value: SDP_TYPE },
+      { name: 'server', value: init.userAgentName },
+    ];
+    this.responseHeaders = [
+      { name: 'contact', value: contact },
+      ...this.allowHeaders,
+      { name: 'supported', value: extensions },
+      { name: 'server', value: init.userAgentName },
+    ];
+  }
+
+  credentials(method: string, uri: string, body: string): string {
+    return this.init.auth === null ? '' : this.#credentials.lines(method, uri, body);
+  }
+
+  /** Returns true if the request should be resent. */
+  learnChallenge(request: SipOutgoingRequest, response: SipResponse): boolean {
+    return this.#credentials.learn(request, response);
+  }
+
+  noteSuccess(request: SipOutgoingRequest, response: SipResponse): void {
+    this.#credentials.renew(request, response);
+  }
+
+  onResponse(request: SipOutgoingRequest, response: SipResponse): void {
+    if (request.method === 'INVITE' && response.status >= 200 && response.status < 300) this.dismiss(response);
+  }
+
+  onNoResponse(): void {}
+
+  /**
+   * Handles an unwanted 2xx, from another fork or after the call ended (RFC 3261, 13.2.2.4). It needs an ACK and then a
+   * BYE, and both are built from the response alone.
+   */
+  dismiss(response: SipResponse): void {
+    const { core, port, lines } = this;
+    core.count('forked-answer', 1);
+    const invite = {
+      requestUri: '',
+      routeLines: '',
+      from: headerOf(response, 'from') ?? '',
+      to: '',
+      callId: response.callId,
+      localTag: response.fromTag,
+    };
+    const dialog = callerDialog(invite, response, this.init.aor);
+    const acknowledge = this.credentials('ACK', dialog.requestUri, '') + lines;
+    transmitStatelessly(core, port, dialog, (path) =>
+      requestText('ACK', dialog, response.cseq, path, core.ids.branch(), acknowledge, '', ''),
+    );
+    const bye = newRequest('BYE', ++dialog.localSeq, lines, '', '', core.clock.nowMs());
+    transmit(core, port, dialog, bye, this.credentials('BYE', dialog.requestUri, ''), ignoreResponses);
+  }
+}

@@ -1,0 +1,200 @@
+// Handles an incoming call (RFC 3261, 13.3; RFC 3262, 3). It rings, reliably if the caller supports that, is answered
+// once, and is established when the ACK arrives. A reliable provisional response delays further ringing and the answer
+// until its PRACK arrives.
+
+import { addressHeader, headerValues, parseRAck } from './codec/headers.ts';
+import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
+import { reasonPhrase } from './codec/reasons.ts';
+import { sdpHeaders, sdpOf } from './body.ts';
+import { BaseSipCall } from './call.ts';
+import type { SipDialog } from './dialog.ts';
+import { sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
+import { NEVER } from './transaction/machine.ts';
+import { type Retransmission, retransmissionWakeAtMs, startProvisionalRetransmission, stepRetransmission } from './transaction/retransmission.ts';
+import type { ServerTransaction } from './transaction/server-transactions.ts';
+import type { SessionTimerDecision } from './session-timer.ts';
+import type { HeaderPair, SipIncomingCall as IncomingCallFace, SipEventListener } from './types.ts';
+
+interface ProvisionalResponse {
+  readonly status: number;
+  readonly sdp: string;
+  readonly isReliable: boolean;
+}
+
+export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
+  readonly direction = 'in';
+  readonly remoteUri: string;
+  readonly request: SipRequest;
+  readonly sdp: string | null;
+  readonly #invite: ServerTransaction;
+  readonly #timer: SessionTimerDecision;
+  readonly #mergeKey: string;
+  readonly #reliability: 'none' | 'supported' | 'required';
+  #rseq = 0;
+  /** The reliable provisional response that awaits its PRACK. */
+  #unacknowledged: { readonly rseq: number; readonly repeat: Retransmission } | null = null;
+  #waitingRings: ProvisionalResponse[] = [];
+  #waitingAnswer: string | null = null;
+  #isAnswered = false;
+  #answeredAtMs = 0;
+  /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
+  #byeReason: string | null = null;
+
+  /** `dialogOf` is a function, because the dialog needs the call's `localTag`. */
+  constructor(
+    identity: AgentIdentity,
+    request: SipRequest,
+    invite: ServerTransaction,
+    dialogOf: (localTag: string) => SipDialog,
+    timer: SessionTimerDecision,
+    mergeKey: string,
+    atMs: number,
+  ) {
+    super(identity, request.callId, atMs);
+    this.dialog = dialogOf(this.localTag);
+    // The body is copied, because it is a view of a reused buffer.
+    this.request = { ...request, headers: request.headers, body: request.body.slice() };
+    this.sdp = sdpOf(request);
+    this.remoteUri = addressHeader(request, 'from')?.uri ?? '';
+    this.peerAllowsUpdate = headerOf(request, 'allow')?.includes('UPDATE') ?? false;
+    this.#invite = invite;
+    this.#timer = timer;
+    this.#mergeKey = mergeKey;
+    this.core.merged.add(mergeKey);
+    const has = (name: string): boolean => headerValues(request, name).includes('100rel');
+    this.#reliability = has('require') ? 'required' : has('supported') ? 'supported' : 'none';
+    invite.owner = this;
+  }
+
+  listen(onEvent: SipEventListener): void {
+    this.listener = onEvent;
+  }
+
+  ring(status = 180, { isReliable = false, sdp = '' }: { readonly isReliable?: boolean; readonly sdp?: string } = {}): void {
+    if (this.phase !== 'early' || this.#isAnswered || this.#waitingAnswer !== null) return;
+    const ring = { status, sdp, isReliable: this.#reliability === 'required' || (isReliable && this.#reliability === 'supported') };
+    if (this.#unacknowledged !== null) this.#waitingRings.push(ring);
+    else this.#ring(ring);
+  }
+
+  #ring({ status, sdp, isReliable }: ProvisionalResponse): void {
+    const headers: SipHeader[] = [...this.identity.responseHeaders];
+    if (sdp !== '') headers.push(...sdpHeaders);
+    if (isReliable) {
+      // Starts low enough that it cannot overflow (RFC 3262, 3).
+      this.#rseq = this.#rseq === 0 ? 1 + Math.floor(this.core.random() * 2 ** 30) : this.#rseq + 1;
+      headers.push({ name: 'require', value: '100rel' }, { name: 'rseq', value: String(this.#rseq) });
+      this.#unacknowledged = { rseq: this.#rseq, repeat: startProvisionalRetransmission(this.core.clock.nowMs(), this.core.timers) };
+    }
+    this.core.servers.respond(this.#invite, { status, headers, body: sdp, toTag: this.localTag });
+    this.rearm();
+  }
+
+  override onPrack(request: SipRequest, transaction: ServerTransaction): void {
+    const { servers } = this.core;
+    const acknowledged = parseRAck(headerOf(request, 'rack') ?? '');
+    const waits = this.#unacknowledged;
+    if (waits === null || acknowledged?.rseq !== waits.rseq || acknowledged.cseq !== this.request.cseq)
+      return servers.respond(transaction, { status: 481 });
+    this.#unacknowledged = null;
+    const offer = sdpOf(request);
+    servers.respond(transaction, offer === null ? { status: 200 } : { status: 200, headers: sdpHeaders, body: this.localSdp });
+    const next = this.#waitingRings.shift();
+    if (next !== undefined) return this.#ring(next);
+    if (this.#waitingAnswer !== null) this.#answer(this.#waitingAnswer);
+    this.rearm();
+  }
+
+  answer(sdp: string): void {
+    if (this.phase !== 'early' || this.#isAnswered) return;
+    this.#waitingRings = [];
+    if (this.#unacknowledged === null) this.#answer(sdp);
+    else this.#waitingAnswer = sdp;
+  }
+
+  #answer(sdp: string): void {
+    this.#waitingAnswer = null;
+    this.#isAnswered = true;
+    this.#answeredAtMs = this.core.clock.nowMs();
+    this.localSdp = sdp;
+    this.accept(this.#invite, this.request.cseq, sdp, this.#timer, true);
+  }
+
+  reject(status: number, reason = reasonPhrase(status), headers: readonly HeaderPair[] = []): void {
+    if (this.phase !== 'early' || this.#isAnswered) return;
+    const more = headers.map(([name, value]) => ({ name: name.toLowerCase(), value }));
+    this.core.servers.respond(this.#invite, { status, reason, headers: more, toTag: this.localTag });
+    this.#fail(status, reason, sipCauseOf(status, false), this.core.clock.nowMs());
+  }
+
+  #fail(status: number | null, reason: string, cause: ReturnType<typeof sipCauseOf>, atMs: number): void {
+    this.finish({ kind: 'failed', cause, status, reason, retryAfterMs: null, atMs, responseMs: atMs - this.startedAtMs });
+  }
+
+  hangUp(reason?: string): void {
+    if (this.phase === 'established') return this.bye('local', reason ?? '', reason);
+    if (this.phase !== 'early') return;
+    if (this.#isAnswered) this.#byeReason = reason ?? '';
+    else this.reject(480);
+  }
+
+  /** Handles the caller's CANCEL, which already has its response (RFC 3261, 9.2). */
+  onCancel(reason: string, atMs: number): void {
+    if (this.phase !== 'early' || this.#isAnswered) return;
+    this.core.servers.respond(this.#invite, { status: 487, toTag: this.localTag });
+    this.#fail(487, reason, 'cancelled', atMs);
+  }
+
+  override onAck(request: SipRequest, atMs: number): boolean {
+    if (!super.onAck(request, atMs)) return false;
+    if (this.phase !== 'early') return true;
+    this.phase = 'established';
+    if (this.#byeReason !== null) {
+      this.bye('local', this.#byeReason, this.#byeReason === '' ? undefined : this.#byeReason);
+      return true;
+    }
+    const sdp = this.sdp ?? sdpOf(request) ?? '';
+    this.rearm();
+    this.emit({ kind: 'answered', status: 200, sdp, atMs, responseMs: atMs - this.#answeredAtMs });
+    return true;
+  }
+
+  override onNoAck(atMs: number): void {
+    if (this.phase === 'established') return super.onNoAck(atMs);
+    if (this.phase !== 'early') return;
+    // The 2xx may have arrived, so a BYE is sent. The failure is reported without waiting for its response.
+    this.sendRequest('BYE', this.identity.lines);
+    this.#fail(null, 'no ACK', 'timeout', atMs);
+  }
+
+  override onPeerBye(reason: string, atMs: number): void {
+    if (this.phase !== 'early') return super.onPeerBye(reason, atMs);
+    if (this.#isAnswered) return this.finish({ kind: 'ended', by: 'remote', reason, atMs, responseMs: null });
+    this.onCancel(reason, atMs);
+  }
+
+  override wakeAtMs(): number {
+    return Math.min(super.wakeAtMs(), this.#unacknowledged === null ? NEVER : retransmissionWakeAtMs(this.#unacknowledged.repeat));
+  }
+
+  override onWake(nowMs: number): void {
+    if (this.#unacknowledged !== null && this.phase === 'early') {
+      const what = stepRetransmission(this.#unacknowledged.repeat, nowMs);
+      if (what === 'send') this.core.servers.retransmit(this.#invite);
+      // Without a PRACK, the INVITE is rejected with a 5xx (RFC 3262, 3).
+      if (what === 'give-up') {
+        this.core.servers.respond(this.#invite, { status: 504, toTag: this.localTag });
+        return this.#fail(504, 'no PRACK', 'timeout', nowMs);
+      }
+    }
+    super.onWake(nowMs);
+  }
+
+  override drop(): void {
+    super.drop();
+    this.core.merged.delete(this.#mergeKey);
+    this.core.servers.abandon(this.#invite);
+    if (this.#invite.owner === this) this.#invite.owner = null;
+  }
+}

@@ -1,0 +1,45 @@
+// Sends one out-of-dialog request (RFC 3261, 8.1), such as OPTIONS or MESSAGE, and answers any digest challenge.
+
+import type { SipResponse } from './codec/message.ts';
+import { SDP_TYPE } from './body.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { noResponseFailure } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
+import { newRequest } from './outgoing-request.ts';
+import { headerLines } from './request-text.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { SipRequestInit } from './types.ts';
+
+export function sendOutOfDialogRequest(identity: AgentIdentity, init: SipRequestInit): void {
+  const { core } = identity;
+  const hop: SipHop = {
+    requestUri: init.target,
+    routeLines: identity.routeLines,
+    hopUri: identity.init.outboundProxy ?? init.target,
+    from: `${identity.fromAddress};tag=${core.ids.tag()}`,
+    to: `<${init.target}>`,
+    callId: core.ids.callId(),
+  };
+  const accept = init.method === 'OPTIONS' ? `Accept: ${SDP_TYPE}\r\n` : '';
+  const lines = headerLines(init.headers) + accept + identity.lines;
+  const body = init.body ?? '';
+  const first = newRequest(init.method, 1, lines, init.contentType ?? 'text/plain', body, init.dueMs ?? core.clock.nowMs());
+  const send = (request: SipOutgoingRequest): void =>
+    transmit(core, identity.port, hop, request, identity.credentials(init.method, init.target, body), owner);
+  const owner: ClientTransactionOwner = {
+    onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+      const { status, reason } = response;
+      if (status < 200) return;
+      if ((status === 401 || status === 407) && identity.learnChallenge(request, response)) {
+        request.cseq++;
+        return send(request);
+      }
+      if (status < 300) identity.noteSuccess(request, response);
+      init.onResult({ status, reason, atMs, responseMs: atMs - request.startedAtMs, cause: null });
+    },
+    onNoResponse(request, cause, detail, atMs): void {
+      init.onResult({ ...noResponseFailure(cause, detail, atMs, request.startedAtMs), status: null });
+    },
+  };
+  send(first);
+}

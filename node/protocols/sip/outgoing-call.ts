@@ -1,0 +1,294 @@
+// Handles an outgoing call (RFC 3261, 13.2, 9.1, 8.1.3). It retries the INVITE for challenges, redirects and a longer
+// session interval, and handles reliable and unreliable provisional responses (RFC 3262). The first 2xx creates the
+// dialog, and those from other forks get an ACK and a BYE (13.2.2.4). A CANCEL is sent as early as allowed.
+
+import { isIP } from 'node:net';
+import { contactsOf } from './codec/headers.ts';
+import { headerOf, type SipResponse } from './codec/message.ts';
+import { unbracketed } from './codec/text.ts';
+import { parseUri } from './codec/uri.ts';
+import { SDP_TYPE, sdpOf } from './body.ts';
+import { BaseSipCall } from './call.ts';
+import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
+import type { SipCore } from './core.ts';
+import { derivedRequest } from './derived-request.ts';
+import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
+import { EarlyDialogs } from './early-dialogs.ts';
+import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
+import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
+import { newRequest } from './outgoing-request.ts';
+import { headerLine, headerLines } from './request-text.ts';
+import { sessionTimerLines, sessionTimerOfResponse } from './session-timer.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
+
+const REDIRECTS_MAX = 5;
+/** Maximum number of forks whose SDP is kept. More indicate a broken peer. */
+const FORKS_MAX = 32;
+
+export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, SipHop {
+  readonly direction = 'out';
+  readonly remoteUri: string;
+  readonly from: string;
+  readonly to: string;
+  requestUri: string;
+  routeLines: string;
+  hopUri: string;
+
+  readonly #init: InviteInit;
+  #invite: SipOutgoingRequest;
+  #early: EarlyDialogs | null = null;
+  #earlySdp: string | null = null;
+  /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
+  readonly #unreliableSdp = new Map<string, string>();
+  #isTrying = false;
+  #isCanceled = false;
+  #cancelReason: string | undefined;
+  #cancelEndAtMs = NEVER;
+  #redirectsLeft: number;
+  /** Redirect targets not tried yet. */
+  #targets: string[] | null = null;
+
+  constructor(identity: AgentIdentity, init: InviteInit) {
+    super(identity, identity.core.ids.callId(), init.dueMs ?? identity.core.clock.nowMs());
+    this.#init = init;
+    this.listener = init.onEvent;
+    this.localSdp = init.sdp;
+    this.remoteUri = init.target;
+    this.from = `${identity.fromAddress};tag=${this.localTag}`;
+    this.to = `<${init.target}>`;
+    this.requestUri = init.target;
+    this.routeLines = identity.routeLines;
+    this.hopUri = identity.init.outboundProxy ?? init.target;
+    this.#redirectsLeft = init.redirectsMax ?? REDIRECTS_MAX;
+    this.#invite = this.#newInvite(1);
+  }
+
+  /** Sends the INVITE. If `hasRoom` is false, the call fails with 'overload' instead. */
+  start(hasRoom: boolean): void {
+    if (hasRoom) this.#send();
+    else this.#failSoon('overload', 'too many calls');
+  }
+
+  /** Fails asynchronously, because the code that created the call does not have its reference yet. */
+  #failSoon(cause: SipFailureCause, reason: string): void {
+    this.#invite.isDropped = true;
+    const { clock } = this.core;
+    clock.at(clock.nowMs(), () => this.#fail(noResponseFailure(cause, reason, clock.nowMs(), this.startedAtMs)));
+  }
+
+  #newInvite(cseq: number): SipOutgoingRequest {
+    const { identity } = this;
+    const wish = identity.init.sessionTimer ?? null;
+    const timer = wish === null ? '' : sessionTimerLines(wish, Math.max(wish.expiresS, this.demandedS));
+    const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
+    return newRequest('INVITE', cseq, lines, SDP_TYPE, this.localSdp, this.startedAtMs);
+  }
+
+  #send(): void {
+    const { identity, core } = this;
+    const credentials = identity.credentials('INVITE', this.requestUri, this.localSdp);
+    transmit(core, identity.port, this, this.#invite, credentials, this);
+  }
+
+  /** Retries the INVITE with the next CSeq in a new transaction (8.1.3.5). */
+  #retry(request: SipOutgoingRequest): void {
+    request.cseq++;
+    request.transaction = null;
+    this.#invite = request;
+    this.#send();
+  }
+
+  override onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    if (request.method === 'CANCEL') return;
+    if (request !== this.#invite) {
+      if (this.#early?.isPrack(request) === true) return this.#early.onResponse(request, response);
+      return super.onResponse(request, response, atMs);
+    }
+    const { status } = response;
+    if (this.phase !== 'early') this.#onExtra2xx(request, response, atMs);
+    else if (status < 200) this.#onProvisional(response, atMs);
+    else if (status < 300) this.#onSuccessResponse(request, response, atMs);
+    else this.#onFailureResponse(request, response, atMs);
+  }
+
+  override onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
+    if (request.method === 'CANCEL' || this.#early?.isPrack(request) === true) return;
+    if (request !== this.#invite) return super.onNoResponse(request, cause, detail, atMs);
+    if (this.phase !== 'early') return;
+    if (this.#tryNext()) return;
+    this.#fail(noResponseFailure(this.#isCanceled ? 'cancelled' : cause, detail, atMs, this.startedAtMs));
+  }
+
+  #onProvisional(response: SipResponse, atMs: number): void {
+    const { status } = response;
+    const responseMs = atMs - this.startedAtMs;
+    if (this.#isCanceled) return this.#sendCancel();
+    if (status === 100) {
+      if (!this.#isTrying) this.emit({ kind: 'trying', atMs, responseMs });
+      this.#isTrying = true;
+      return;
+    }
+    this.#isTrying = true;
+    const isReliable = headerOf(response, 'rseq') !== undefined && response.toTag !== '';
+    if (isReliable) {
+      this.#early ??= new EarlyDialogs(this.identity, this);
+      if (!this.#early.acknowledge(response, this.#invite.cseq)) return;
+    }
+    const sdp = sdpOf(response);
+    if (isReliable && sdp !== null) this.#earlySdp = sdp;
+    else if (sdp !== null && this.#unreliableSdp.size < FORKS_MAX && !this.#unreliableSdp.has(response.toTag))
+      this.#unreliableSdp.set(response.toTag, sdp);
+    this.emit({ kind: 'ringing', status, isReliable, sdp, atMs, responseMs });
+  }
+
+  #onSuccessResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    const dialog = this.#early?.confirmed(response.toTag) ?? null;
+    if (dialog === null) this.dialog = callerDialog(this, response, this.requestUri);
+    else {
+      this.dialog = dialog;
+      dialog.retarget(contactUri(response) ?? dialog.requestUri);
+    }
+    this.phase = 'established';
+    this.#cancelEndAtMs = NEVER;
+    this.acknowledge(request.cseq);
+    this.identity.noteSuccess(request, response);
+    const responseMs = atMs - this.startedAtMs;
+    const sdp = sdpOf(response) ?? this.#earlySdp ?? this.#unreliableSdp.get(response.toTag) ?? null;
+    if (this.#isCanceled) return this.#abortEstablished(response, 'cancelled', atMs);
+    if (sdp === null) return this.#abortEstablished(response, 'protocol', atMs, 'answered without a session description');
+    if (this.identity.init.sessionTimer) {
+      this.session = sessionTimerOfResponse(response, atMs);
+      this.peerAllowsUpdate = headerOf(response, 'allow')?.includes('UPDATE') ?? false;
+    }
+    this.rearm();
+    this.emit({ kind: 'answered', status: response.status, sdp, atMs, responseMs });
+  }
+
+  /** Hangs up an unwanted established call immediately, and reports it as failed. */
+  #abortEstablished(response: SipResponse, cause: SipFailureCause, atMs: number, reason = response.reason): void {
+    this.#abortFailure = { ...responseFailure(response, cause, atMs, this.startedAtMs), reason };
+    this.bye('local', '', this.#cancelReason);
+  }
+
+  #abortFailure: SipFailure | null = null;
+
+  override endEvent(atMs: number, responseMs: number | null) {
+    return this.#abortFailure === null ? super.endEvent(atMs, responseMs) : ({ kind: 'failed', ...this.#abortFailure } as const);
+  }
+
+  /** Handles a further 2xx: a retransmission whose ACK was lost, or a response from another fork. */
+  #onExtra2xx(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    if (response.status < 200 || response.status >= 300) return;
+    if (response.toTag === this.dialog?.remoteTag) super.onResponse(request, response, atMs);
+    else this.identity.dismiss(response);
+  }
+
+  #onFailureResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    const { status } = response;
+    if (!this.#isCanceled) {
+      if ((status === 401 || status === 407) && this.identity.learnChallenge(request, response)) return this.#retry(request);
+      if (status === 422 && this.identity.init.sessionTimer && this.lengthenSession(response)) {
+        const next = this.#newInvite(request.cseq);
+        next.challenges = request.challenges;
+        return this.#retry(next);
+      }
+      if (status < 400) this.#addTargets(response);
+      if (status < 600 && this.#tryNext()) return;
+    }
+    let cause = this.#isCanceled ? 'cancelled' : sipCauseOf(status, request.challenges > 0);
+    if (status < 400 && this.#redirectsLeft < 0) cause = 'redirect-limit';
+    this.#fail(responseFailure(response, cause, atMs, this.startedAtMs));
+  }
+
+  /** Adds redirect targets in order of q-value (8.1.3.4). */
+  #addTargets(response: SipResponse): void {
+    const contacts = contactsOf(response);
+    if (contacts === null || contacts === '*') return;
+    const uris = [...contacts].sort((one, other) => other.q - one.q).map(({ uri }) => uri);
+    this.#targets = [...uris, ...(this.#targets ?? [])];
+  }
+
+  #tryNext(): boolean {
+    const target = this.#targets?.shift();
+    if (target === undefined || this.#isCanceled || --this.#redirectsLeft < 0) return false;
+    this.requestUri = target;
+    if (this.identity.init.outboundProxy === null || isDirect(this.core, target)) {
+      this.hopUri = target;
+      this.routeLines = '';
+    }
+    this.#retry(this.#newInvite(this.#invite.cseq));
+    return true;
+  }
+
+  #fail(failure: SipFailure): void {
+    this.finish({ kind: 'failed', ...failure });
+  }
+
+  override hangUp(reason?: string): void {
+    if (this.phase === 'established') return this.bye('local', reason ?? '', reason);
+    if (this.phase !== 'early' || this.#isCanceled) return;
+    this.#isCanceled = true;
+    this.#cancelReason = reason;
+    const { transaction } = this.#invite;
+    if (transaction?.state === 'proceeding') this.#sendCancel();
+    else if (transaction === null) {
+      // The next hop is still being resolved, so the INVITE has not been sent and never will be.
+      this.#failSoon('cancelled', 'not sent');
+    }
+  }
+
+  /** Sends the CANCEL once, and only after a provisional response (9.1). */
+  #sendCancel(): void {
+    const { transaction } = this.#invite;
+    if (this.#cancelEndAtMs !== NEVER || transaction === null) return;
+    const { clients, clock, timers } = this.core;
+    let text = derivedRequest(transaction.text, 'CANCEL', null);
+    if (this.#cancelReason !== undefined)
+      text = text.replace('Content-Length', `${headerLine('Reason', this.#cancelReason)}Content-Length`);
+    const nowMs = clock.nowMs();
+    clients.start(transaction.key, text, transaction.path, this, newRequest('CANCEL', this.#invite.cseq, '', '', '', nowMs));
+    this.#cancelEndAtMs = nowMs + transactionTimeoutMs(timers);
+    this.rearm();
+  }
+
+  override wakeAtMs(): number {
+    return Math.min(super.wakeAtMs(), this.#cancelEndAtMs);
+  }
+
+  override onWake(nowMs: number): void {
+    if (this.#cancelEndAtMs > nowMs) return super.onWake(nowMs);
+    // A canceled INVITE with no final response counts as canceled (9.1).
+    if (this.#invite.transaction !== null) this.core.clients.abandon(this.#invite.transaction);
+    this.#fail(noResponseFailure('cancelled', 'no final response', nowMs, this.startedAtMs));
+  }
+
+  override dialogWith(remoteTag: string): SipDialog | null {
+    return super.dialogWith(remoteTag) ?? this.#early?.confirmed(remoteTag) ?? null;
+  }
+
+  /** A fork may still send a 2xx. The agent's identity takes over the transaction, so that the call can be freed. */
+  override drop(): void {
+    super.drop();
+    this.#invite.isDropped = true;
+    const { transaction } = this.#invite;
+    if (transaction !== null && transaction.owner === this) this.core.clients.handOver(transaction, this.identity);
+  }
+}
+
+/**
+ * A redirect to an allowed IP address is followed directly. A hostname goes through the proxy, which may be the only
+ * one able to resolve it.
+ */
+function isDirect(core: SipCore, target: string): boolean {
+  const uri = parseUri(target);
+  const host = uri?.kind === 'sip' ? unbracketed(uri.host) : '';
+  if (uri?.kind !== 'sip' || isIP(host) === 0) return false;
+  try {
+    core.admit(host, uri.port ?? 5060);
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,42 @@
+// Transport interfaces of the SIP stack. A port is a local address with its UDP socket and connections. A path is a
+// port plus a remote address: a datagram destination or a connection. Transactions know the transport only through
+// their path.
+
+import type { Trace } from '../../base/trace.ts';
+import type { SipMessage, SipParseFailure } from './codec/message.ts';
+import type { SipTransportName } from './types.ts';
+
+export interface SipPath {
+  readonly transport: SipTransportName;
+  readonly isReliable: boolean;
+  /** The start of the Via header, such as 'SIP/2.0/UDP 10.0.0.1:5060'. */
+  readonly via: string;
+  readonly remote: { readonly host: string; readonly port: number };
+  readonly port: SipPort;
+  /** False for a broken connection. Request a new path from the port. */
+  readonly isOpen: boolean;
+  /** Returns false if the message cannot be sent (too large for a datagram, or the connection is closed). */
+  readonly send: (message: string | Uint8Array) => boolean;
+}
+
+export interface SipPort {
+  /** The address used in Via and Contact. */
+  readonly local: { readonly host: string; readonly port: number };
+  /** `host` must be an IP literal. */
+  readonly pathTo: (transport: SipTransportName, host: string, port: number) => SipPath;
+  readonly connectionCount: () => number;
+  /** Drops the port's connections. The next message opens a new one. */
+  readonly cut: () => void;
+  readonly close: () => Promise<void>;
+}
+
+export interface SipPortEvents {
+  readonly trace?: Trace | undefined;
+  /** The message body is valid only during the callback. */
+  readonly onMessage: (message: SipMessage, path: SipPath, atMs: number) => void;
+  readonly onMalformed: (failure: SipParseFailure, path: SipPath) => void;
+  /** A connection could not be opened, or broke. */
+  readonly onLost: (path: SipPath, detail: string) => void;
+}
+
+export const transportLabel = { udp: 'UDP', tcp: 'TCP', tls: 'TLS' } as const satisfies Record<SipTransportName, string>;

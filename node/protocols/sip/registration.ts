@@ -1,0 +1,219 @@
+// Maintains a binding at a registrar (RFC 3261, 10.2): creates it, refreshes it after a fraction of the granted time,
+// and removes it. Challenges, 423 and redirects are followed; any other failure is reported and not retried until
+// `refresh` is called. Incoming calls use the binding's connection, so the agent registers again if that breaks.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import { contactsOf, numberHeader } from './codec/headers.ts';
+import type { SipResponse } from './codec/message.ts';
+import { parseUri } from './codec/uri.ts';
+import { isSameUri } from './codec/uri-compare.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import type { PathBinding } from './core.ts';
+import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
+import type { AgentIdentity } from './identity.ts';
+import { startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
+import { newRequest } from './outgoing-request.ts';
+import type { SipPath } from './path.ts';
+import { type SipHop, transmit } from './transmit.ts';
+import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
+
+const REFRESH_FRACTION = 0.8;
+/** Maximum number of redirects and 423 responses in one attempt. */
+const RETRIES_MAX = 5;
+/** A restarting registrar drops all connections at once, so re-registrations are spread over this time. */
+const REREGISTER_JITTER_MS = 2000;
+
+export class AgentRegistration implements SipRegistration, ClientTransactionOwner, SipHop, PathBinding {
+  readonly callId: string;
+  readonly from: string;
+  readonly to: string;
+  readonly routeLines: string;
+  requestUri: string;
+  hopUri: string;
+  readonly #identity: AgentIdentity;
+  readonly #init: SipRegisterInit;
+  #state: 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered' = 'registering';
+  #expiresS: number;
+  #cseq = 0;
+  #isRefresh = false;
+  #retriesLeft = RETRIES_MAX;
+  #pending: SipOutgoingRequest | null = null;
+  /** `unregister` was called while a request was pending. */
+  #isLeaving = false;
+  #timer: TimerEntry | null = null;
+  /** The path over which the binding was made. */
+  #path: SipPath | null = null;
+
+  constructor(identity: AgentIdentity, init: SipRegisterInit) {
+    const { core } = identity;
+    this.#identity = identity;
+    this.#init = init;
+    this.callId = core.ids.callId();
+    this.from = `${identity.fromAddress};tag=${core.ids.tag()}`;
+    this.to = `<${identity.init.aor}>`;
+    this.routeLines = identity.routeLines;
+    this.requestUri = init.registrar;
+    this.hopUri = identity.init.outboundProxy ?? init.registrar;
+    this.#expiresS = init.expiresS;
+    this.#start(init.dueMs ?? core.clock.nowMs());
+  }
+
+  state() {
+    return this.#state;
+  }
+
+  refresh(): void {
+    if (this.#pending !== null || this.#state === 'unregistered' || this.#state === 'unregistering') return;
+    this.#isRefresh = this.#state === 'registered';
+    this.#start(this.#identity.core.clock.nowMs());
+  }
+
+  unregister(): void {
+    if (this.#state === 'unregistered' || this.#state === 'unregistering') return;
+    if (this.#pending !== null) {
+      this.#isLeaving = true;
+      return;
+    }
+    this.#state = 'unregistering';
+    this.#start(this.#identity.core.clock.nowMs());
+  }
+
+  drop(): void {
+    this.#disarm();
+    if (this.#pending !== null) this.#pending.isDropped = true;
+    this.#state = 'unregistered';
+  }
+
+  #disarm(): void {
+    if (this.#timer !== null) this.#identity.core.clock.cancel(this.#timer);
+    this.#timer = null;
+    this.#bindTo(null);
+  }
+
+  #bindTo(path: SipPath | null): void {
+    const { core } = this.#identity;
+    const { bindings } = core;
+    if (this.#path !== null) {
+      const others = bindings.get(this.#path);
+      others?.delete(this);
+      if (others?.size === 0) {
+        bindings.delete(this.#path);
+        stopKeepAlive(core, this.#path);
+      }
+    }
+    this.#path = path;
+    if (path === null) return;
+    const sharers = bindings.get(path);
+    if (sharers === undefined) bindings.set(path, new Set([this]));
+    else sharers.add(this);
+    if (sharers === undefined && !path.isReliable) startKeepAlive(core, path);
+  }
+
+  onPathLost(): void {
+    const { clock, random } = this.#identity.core;
+    this.#disarm();
+    this.#refreshAt(clock.nowMs() + random() * REREGISTER_JITTER_MS);
+  }
+
+  #refreshAt(atMs: number): void {
+    this.#timer = this.#identity.core.clock.at(atMs, () => {
+      this.#timer = null;
+      this.refresh();
+    });
+  }
+
+  #start(startedAtMs: number): void {
+    this.#disarm();
+    if (this.#state !== 'unregistering') this.#state = 'registering';
+    this.#retriesLeft = RETRIES_MAX;
+    this.#send(startedAtMs, 0);
+  }
+
+  #send(startedAtMs: number, challenges: number): void {
+    const identity = this.#identity;
+    const expiresS = this.#state === 'unregistering' ? 0 : this.#expiresS;
+    const lines = `Contact: <${identity.contactUri}>;expires=${expiresS}\r\nExpires: ${expiresS}\r\n${identity.lines}`;
+    const request = newRequest('REGISTER', ++this.#cseq, lines, '', '', startedAtMs);
+    request.challenges = challenges;
+    this.#pending = request;
+    transmit(identity.core, identity.port, this, request, identity.credentials('REGISTER', this.requestUri, ''), this);
+  }
+
+  onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    if (request !== this.#pending || request.isDropped || response.status < 200) return;
+    const { status } = response;
+    const { startedAtMs } = request;
+    if (this.#follow(request, response)) return this.#send(startedAtMs, request.challenges);
+    this.#pending = null;
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - startedAtMs, status);
+    if (status >= 300) this.#fail(responseFailure(response, sipCauseOf(status, request.challenges > 0), atMs, startedAtMs));
+    else this.#succeed(request, response, atMs);
+    if (this.#isLeaving) this.unregister();
+  }
+
+  /** Returns true if the request should be retried with modifications. */
+  #follow(request: SipOutgoingRequest, response: SipResponse): boolean {
+    const { status } = response;
+    if (status === 401 || status === 407) return this.#identity.learnChallenge(request, response);
+    if (this.#retriesLeft-- <= 0) return false;
+    if (status === 423) {
+      const minS = numberHeader(response, 'min-expires');
+      if (typeof minS !== 'number' || minS <= this.#expiresS) return false;
+      this.#expiresS = minS;
+      return true;
+    }
+    if (status < 300 || status >= 400) return false;
+    const contacts = contactsOf(response);
+    const next = contacts === null || contacts === '*' ? undefined : contacts[0]?.uri;
+    if (next === undefined) return false;
+    this.requestUri = next;
+    if (this.#identity.init.outboundProxy === null) this.hopUri = next;
+    return true;
+  }
+
+  #succeed(request: SipOutgoingRequest, response: SipResponse, atMs: number): void {
+    this.#identity.noteSuccess(request, response);
+    const expiresS = this.#granted(response);
+    const { challenges, startedAtMs } = request;
+    const isRefresh = this.#isRefresh;
+    this.#state = 'registered';
+    if (!this.#isLeaving) {
+      this.#refreshAt(atMs + expiresS * 1000 * (this.#init.refreshFraction ?? REFRESH_FRACTION));
+      this.#bindTo(request.transaction?.path ?? null);
+    }
+    this.#init.onState({ kind: 'registered', atMs, responseMs: atMs - startedAtMs, expiresS, isRefresh, challenges });
+  }
+
+  /** Returns the granted lifetime in seconds: from the agent's Contact, or else from Expires, or else as requested (10.2.4). */
+  #granted(response: SipResponse): number {
+    const contacts = contactsOf(response);
+    const own = parseUri(this.#identity.contactUri);
+    const list = contacts === null || contacts === '*' ? [] : contacts;
+    const binding = list.find(({ uri }) => {
+      const bound = parseUri(uri);
+      return own !== null && bound !== null && isSameUri(own, bound);
+    });
+    const header = numberHeader(response, 'expires');
+    return Math.max(1, binding?.expiresSeconds ?? (typeof header === 'number' ? header : this.#expiresS));
+  }
+
+  onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void {
+    if (request !== this.#pending || request.isDropped) return;
+    this.#pending = null;
+    if (this.#state === 'unregistering') return this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
+    this.#fail(noResponseFailure(cause, detail, atMs, request.startedAtMs));
+    if (this.#isLeaving) this.#onUnregistered(atMs, atMs - request.startedAtMs, null);
+  }
+
+  #fail(failure: SipFailure): void {
+    const isRefresh = this.#isRefresh;
+    this.#state = 'failed';
+    this.#init.onState({ kind: 'failed', isRefresh, ...failure });
+  }
+
+  #onUnregistered(atMs: number, responseMs: number, status: number | null): void {
+    this.#state = 'unregistered';
+    this.#disarm();
+    this.#init.onState({ kind: 'unregistered', atMs, responseMs, status });
+  }
+}

@@ -1,0 +1,122 @@
+// Creates a SIP stack: opens its sockets, creates its tables and connects them. It also defines the default limits.
+
+import { TimerWheel } from '../../base/timer-wheel.ts';
+import { Agent } from './agent.ts';
+import { ClientTransactions } from './transaction/client-transactions.ts';
+import type { SipCore, SipStackCall } from './core.ts';
+import { createDestinationResolver } from './transport/destinations.ts';
+import { createSipIdGenerator } from './ids.ts';
+import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
+import { defaultTimers } from './transaction/machine.ts';
+import type { SipPort, SipPortEvents } from './path.ts';
+import { ServerTransactions } from './transaction/server-transactions.ts';
+import { SipConnectionPool } from './transport/connection-pool.ts';
+import { StreamPort } from './transport/stream-port.ts';
+import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
+import { UdpPort } from './transport/udp-port.ts';
+
+const defaultLimits: SipLimits = {
+  // A transaction lingers for 32 s after it ends and then uses about 520 bytes. At 10,000 calls per second, 640,000 linger.
+  transactions: 1_000_000,
+  calls: 100_000,
+  connections: 20_000,
+  connectionQueueBytes: 1_000_000,
+  messageBytes: 256 * 1024,
+  connectTimeoutMs: 5000,
+  partialMessageMs: 32_000,
+};
+
+/** Rejects with the socket error if the local address cannot be bound. */
+export async function createSipStack(init: SipStackInit): Promise<SipStack> {
+  const core = createCore(init);
+  const events: SipPortEvents = {
+    trace: init.trace,
+    onMessage: (message, path, atMs) => {
+      if (!core.isClosed) dispatchSipMessage(core, message, path, atMs);
+    },
+    onMalformed: (failure, path) => {
+      if (!core.isClosed) handleMalformedMessage(core, failure, path);
+    },
+    onLost: (path, detail) => {
+      if (core.isClosed) return;
+      core.clients.pathLost(path, detail);
+      const bound = core.bindings.get(path);
+      core.bindings.delete(path);
+      for (const registration of bound ?? []) registration.onPathLost();
+    },
+  };
+  const shared = await openPort(init, core, events, null);
+  return {
+    local: shared.local,
+    async createAgent(agentInit: SipAgentInit) {
+      const isOwn = agentInit.localSocket === 'own';
+      const port = isOwn ? await openPort(init, core, events, shared) : shared;
+      if (core.isClosed) {
+        if (isOwn) await port.close();
+        throw new Error('the stack is closed');
+      }
+      const agent = new Agent(core, port, agentInit);
+      core.agents.set(agentInit.contactUser, agent);
+      if (isOwn) core.agentOfPort.set(port, agent);
+      return agent;
+    },
+    gauges: () => ({
+      agents: core.agents.size,
+      calls: core.calls.size,
+      transactions: core.clients.size + core.servers.size,
+      connections: [shared, ...core.agentOfPort.keys()].reduce((sum, port) => sum + port.connectionCount(), 0),
+    }),
+    async close() {
+      if (core.isClosed) return;
+      core.isClosed = true;
+      const ports = [shared, ...core.agentOfPort.keys()];
+      for (const agent of [...core.agents.values()]) agent.close();
+      core.clients.close();
+      core.servers.close();
+      core.wheel.close();
+      await Promise.all(ports.map((port) => port.close()));
+    },
+  };
+}
+
+/** `shared` is the stack's port when opening an agent's dedicated one, and null when opening the stack's. */
+async function openPort(init: SipStackInit, core: SipCore, events: SipPortEvents, shared: SipPort | null): Promise<SipPort> {
+  const { network, tls, keepAliveMs = 0, onCount: count } = init;
+  const { host, transport, port = 0, advertisedHost = host } = init.local;
+  const { clock, limits } = core;
+  const streams = new SipConnectionPool({ clock, host, tls, limits, keepAliveMs, events, count });
+  if (transport === 'udp') return UdpPort.open({ network, host, port: shared === null ? port : 0, advertisedHost, streams, events, count });
+  const canListen = transport === 'tcp' || (tls?.cert !== undefined && tls.key !== undefined);
+  if (shared !== null && canListen) return new StreamPort(advertisedHost, shared.local.port, streams);
+  return StreamPort.open(advertisedHost, transport, canListen ? port : null, streams);
+}
+
+function createCore(init: SipStackInit): SipCore {
+  const { clock, random, onCount } = init;
+  const timers = { ...defaultTimers, ...init.timers };
+  const limits = { ...defaultLimits, ...init.limits };
+  const transactions = { clock, timers, countMax: limits.transactions, count: onCount };
+  return {
+    clock,
+    random,
+    timers,
+    limits,
+    transport: init.local.transport,
+    largeByTcp: init.largeByTcp ?? false,
+    ids: createSipIdGenerator(random),
+    count: onCount,
+    admit: init.admit ?? (() => {}),
+    destinations: createDestinationResolver(init.lookup, init.local.transport),
+    clients: new ClientTransactions(transactions),
+    servers: new ServerTransactions(transactions),
+    wheel: new TimerWheel<SipStackCall>(clock, (call, nowMs) => call.onWake(nowMs)),
+    calls: new Map(),
+    agents: new Map(),
+    agentOfPort: new Map(),
+    paths: new Map(),
+    bindings: new Map(),
+    keepAlives: new Map(),
+    merged: new Set(),
+    isClosed: false,
+  };
+}

@@ -1,0 +1,263 @@
+// Manages a stack's client transactions. It matches responses by branch and method (RFC 3261, 17.1.3), steps the state
+// machines and performs their effects. A request's text is kept only while it may be retransmitted. Each transaction's
+// owner interprets the responses.
+
+import type { Clock } from '../../../base/clock.ts';
+import { TimerWheel, type TimerWheelItem } from '../../../base/timer-wheel.ts';
+import type { SipResponse } from '../codec/message.ts';
+import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
+import { derivedRequest } from '../derived-request.ts';
+import {
+  ACK,
+  GONE,
+  type MachineEvent,
+  type MachineState,
+  NEVER,
+  PASS,
+  SEND,
+  TIMEOUT,
+  TRANSPORT,
+  type TransactionMachine,
+  terminate,
+  transactionTimeoutMs,
+  wakeAtMs,
+} from './machine.ts';
+import type { SipPath } from '../path.ts';
+import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
+
+export interface ClientTransactionOwner {
+  /** Receives provisional and final responses. For an INVITE, also retransmitted and forked 2xx responses. */
+  onResponse(request: SipOutgoingRequest, response: SipResponse, atMs: number): void;
+  /** Called instead of a final response. */
+  onNoResponse(request: SipOutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void;
+}
+
+/** A request as its owner sees it: the parts that stay the same across all attempts. */
+export interface SipOutgoingRequest {
+  readonly method: string;
+  cseq: number;
+  /** Additional header lines, each with its CRLF, excluding credentials. */
+  readonly lines: string;
+  readonly contentType: string;
+  readonly body: string;
+  /** Response times are measured from this time. */
+  readonly startedAtMs: number;
+  /** The current attempt. */
+  transaction: ClientTransaction | null;
+  /** Number of challenges answered so far. */
+  challenges: number;
+  /** A session refresh sent by the stack. Only its failure matters. */
+  readonly isRefresh: boolean;
+  /** The owner has abandoned the request, so it must not be sent. */
+  isDropped: boolean;
+}
+
+export class ClientTransaction implements TransactionMachine, TimerWheelItem {
+  readonly machine: 'invite-client' | 'other-client';
+  state: MachineState = 'calling';
+  readonly isReliable: boolean;
+  retransmitAtMs = NEVER;
+  retransmitIntervalMs = 0;
+  endAtMs = NEVER;
+  dueMs = NEVER;
+  tick = 0;
+
+  readonly key: string;
+  readonly method: string;
+  readonly path: SipPath;
+  /** The request text, while it may be retransmitted or acknowledged. After a failure response, the text of the ACK. */
+  text: string;
+  owner: ClientTransactionOwner | null;
+  /** Null once no response is awaited. The transaction may linger for another 32 s. */
+  request: SipOutgoingRequest | null;
+  /** Why the request could not be sent. Reported at the next tick. */
+  sendError: string | null = null;
+
+  constructor(branch: string, text: string, path: SipPath, owner: ClientTransactionOwner | null, request: SipOutgoingRequest) {
+    this.machine = request.method === 'INVITE' ? 'invite-client' : 'other-client';
+    this.key = keyOf(branch, request.method);
+    this.method = request.method;
+    this.isReliable = path.isReliable;
+    this.path = path;
+    this.text = text;
+    this.owner = owner;
+    this.request = request;
+  }
+}
+
+/** A CANCEL has the same branch as its INVITE. */
+const keyOf = (branch: string, method: string): string => (method === 'CANCEL' ? `${branch} CANCEL` : branch);
+
+export interface TransactionsInit {
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+  readonly timers: SipTimers;
+  /** At the limit, lingering transactions are evicted. If there are none, new ones are rejected. */
+  readonly countMax: number;
+  readonly count: (kind: SipCountKind, count: number) => void;
+}
+
+export class ClientTransactions {
+  readonly #init: TransactionsInit;
+  readonly #wheel: TimerWheel<ClientTransaction>;
+  readonly #byKey = new Map<string, ClientTransaction>();
+  /** The transactions that fail if a connection breaks. */
+  #byStream = new WeakMap<SipPath, Set<ClientTransaction>>();
+
+  constructor(init: TransactionsInit) {
+    this.#init = init;
+    this.#wheel = new TimerWheel(init.clock, (transaction, nowMs) => this.#wake(transaction, nowMs));
+  }
+
+  get size(): number {
+    return this.#byKey.size;
+  }
+
+  /** Sends the request. Returns null if the transaction table is full. */
+  start(
+    branch: string,
+    text: string,
+    path: SipPath,
+    owner: ClientTransactionOwner | null,
+    request: SipOutgoingRequest,
+  ): ClientTransaction | null {
+    if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
+    const transaction = new ClientTransaction(branch, text, path, owner, request);
+    request.transaction = transaction;
+    this.#byKey.set(transaction.key, transaction);
+    const nowMs = this.#init.clock.nowMs();
+    startClient(transaction, nowMs, this.#init.timers);
+    if (!path.send(text)) {
+      transaction.sendError = 'could not be sent';
+      transaction.endAtMs = nowMs;
+    } else if (path.isReliable) this.#watch(transaction);
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
+    return transaction;
+  }
+
+  /** Returns false if no transaction matches. */
+  receive(response: SipResponse, atMs: number): boolean {
+    const transaction = this.#byKey.get(keyOf(response.via.branch, response.cseqMethod));
+    if (transaction === undefined || transaction.method !== response.cseqMethod) return false;
+    const { status } = response;
+    const event = status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure';
+    this.#step(transaction, event, atMs, response, '');
+    return true;
+  }
+
+  pathLost(path: SipPath, detail: string): void {
+    const nowMs = this.#init.clock.nowMs();
+    for (const transaction of [...(this.#byStream.get(path) ?? [])]) this.#step(transaction, 'transport-error', nowMs, null, detail);
+  }
+
+  /** Stops waiting, for a canceled INVITE that gets no final response (RFC 3261, 9.1). */
+  abandon(transaction: ClientTransaction): void {
+    terminate(transaction);
+    this.#forget(transaction);
+  }
+
+  /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
+  handOver(transaction: ClientTransaction, owner: ClientTransactionOwner): void {
+    transaction.owner = owner;
+    if (transaction.state !== 'proceeding') return;
+    const { clock, timers } = this.#init;
+    transaction.endAtMs = Math.min(transaction.endAtMs, clock.nowMs() + transactionTimeoutMs(timers));
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
+  }
+
+  close(): void {
+    this.#wheel.close();
+    this.#byKey.clear();
+    this.#byStream = new WeakMap();
+  }
+
+  #wake(transaction: ClientTransaction, nowMs: number): void {
+    if (transaction.state === 'terminated') return;
+    const { sendError } = transaction;
+    if (sendError === null) this.#step(transaction, 'timer', nowMs, null, '');
+    else this.#step(transaction, 'transport-error', nowMs, null, sendError);
+  }
+
+  #step(transaction: ClientTransaction, event: MachineEvent, atMs: number, response: SipResponse | null, detail: string): void {
+    const { timers, count } = this.#init;
+    const step = transaction.machine === 'invite-client' ? stepInviteClient : stepNonInviteClient;
+    const wasFinal = isLingering(transaction);
+    const effects = step(transaction, event, atMs, timers);
+    this.#wheel.schedule(transaction, wakeAtMs(transaction));
+    if ((effects & SEND) !== 0) {
+      transaction.path.send(transaction.text);
+      count('retransmission-sent', 1);
+    }
+    if ((effects & ACK) !== 0 && response !== null) this.#acknowledge(transaction, response, wasFinal);
+    if ((effects & GONE) !== 0) this.#byKey.delete(transaction.key);
+    if (wasFinal && response !== null) {
+      if (event === 'provisional') count('late-response', 1);
+      else if ((effects & PASS) === 0) count('retransmission-received', 1);
+    }
+    const { owner, request } = transaction;
+    if (!wasFinal && (isLingering(transaction) || transaction.state === 'terminated')) this.#settle(transaction);
+    if (owner === null || request === null) return;
+    if ((effects & PASS) !== 0 && response !== null) owner.onResponse(request, response, atMs);
+    if ((effects & TIMEOUT) !== 0) owner.onNoResponse(request, 'timeout', 'no response', atMs);
+    if ((effects & TRANSPORT) !== 0) owner.onNoResponse(request, 'transport', detail, atMs);
+  }
+
+  #acknowledge(transaction: ClientTransaction, response: SipResponse, isRetransmission: boolean): void {
+    if (!isRetransmission) transaction.text = derivedRequest(transaction.text, 'ACK', response);
+    transaction.path.send(transaction.text);
+  }
+
+  /** Releases state after a final response or a timeout. Only an accepted INVITE still reports to its owner. */
+  #settle(transaction: ClientTransaction): void {
+    this.#byStream.get(transaction.path)?.delete(transaction);
+    if (transaction.state === 'accepted') transaction.text = '';
+    else if (transaction.machine === 'other-client' || transaction.state === 'terminated') this.#release(transaction);
+    else this.#disown(transaction);
+  }
+
+  #disown(transaction: ClientTransaction): void {
+    transaction.owner = null;
+    transaction.request = null;
+  }
+
+  #release(transaction: ClientTransaction): void {
+    transaction.text = '';
+    this.#disown(transaction);
+  }
+
+  #forget(transaction: ClientTransaction): void {
+    this.#byKey.delete(transaction.key);
+    this.#byStream.get(transaction.path)?.delete(transaction);
+    this.#release(transaction);
+  }
+
+  #watch(transaction: ClientTransaction): void {
+    const users = this.#byStream.get(transaction.path);
+    if (users !== undefined) users.add(transaction);
+    else this.#byStream.set(transaction.path, new Set([transaction]));
+  }
+
+  /** Evicts the oldest transaction that is only waiting for retransmissions. */
+  #makeRoom(): boolean {
+    this.#init.count('overload', 1);
+    const oldest = findOldestEvictable(this.#byKey, isLingering);
+    if (oldest !== null) this.abandon(oldest);
+    return oldest !== null;
+  }
+}
+
+/** Maximum number of entries examined per eviction, so that a full table does not also become slow. */
+const EVICTION_SCAN_MAX = 16;
+
+/** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
+export function findOldestEvictable<T>(byKey: Map<string, T>, isEvictable: (each: T) => boolean): T | null {
+  let looked = 0;
+  for (const [key, each] of byKey) {
+    if (isEvictable(each)) return each;
+    if (++looked > EVICTION_SCAN_MAX) return null;
+    byKey.delete(key);
+    byKey.set(key, each);
+  }
+  return null;
+}
+
+const isLingering = ({ state }: TransactionMachine): boolean => state === 'completed' || state === 'accepted' || state === 'confirmed';

@@ -1,0 +1,58 @@
+// The port of a TCP or TLS stack: a listener, if possible, and the connection pool. An agent with a dedicated port has
+// separate connections but shares the stack's listener. TLS without a certificate cannot listen; its connections then
+// originate from the advertised port, so that a caller reuses the open connection (RFC 5923).
+
+import { createServer } from 'node:net';
+import type { SipPath, SipPort } from '../path.ts';
+import type { SipConnectionPool } from './connection-pool.ts';
+import type { SipTransportName } from '../types.ts';
+
+/** Finds a source port that is free now and that the kernel will not reassign soon. */
+function freePort(host: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const server = createServer().once('error', reject);
+    server.listen(0, host, () => {
+      const address = server.address();
+      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
+    });
+  });
+}
+
+export class StreamPort implements SipPort {
+  readonly local: { readonly host: string; readonly port: number };
+  readonly #streams: SipConnectionPool;
+
+  constructor(advertisedHost: string, port: number, streams: SipConnectionPool) {
+    this.local = { host: advertisedHost, port };
+    this.#streams = streams;
+  }
+
+  /** Does not listen if `port` is null. Rejects with the socket error. */
+  static async open(
+    advertisedHost: string,
+    transport: 'tcp' | 'tls',
+    port: number | null,
+    streams: SipConnectionPool,
+  ): Promise<StreamPort> {
+    let opened: StreamPort | null = null;
+    const listening = port === null ? await freePort(streams.host) : await streams.listen(transport, port, () => opened as StreamPort);
+    opened = new StreamPort(advertisedHost, listening, streams);
+    return opened;
+  }
+
+  pathTo(transport: SipTransportName, host: string, port: number): SipPath {
+    return this.#streams.pathTo(transport, host, port, this);
+  }
+
+  connectionCount(): number {
+    return this.#streams.connectionCount();
+  }
+
+  cut(): void {
+    this.#streams.cut();
+  }
+
+  close(): Promise<void> {
+    return this.#streams.close();
+  }
+}

@@ -1,0 +1,145 @@
+// A local UDP socket as a port of the SIP stack. Keep-alives are counted and discarded here. Messages that need a
+// connection (transport=tcp in the URI, or a large request) go to the port's connection pool.
+
+import type { NetAddress, UdpNetwork, UdpSocket } from '../../media/udp/udp.ts';
+import { parseSip } from '../codec/parse.ts';
+import { bracketed } from '../codec/text.ts';
+import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
+import type { SipConnectionPool } from './connection-pool.ts';
+import { traceSipText } from '../trace.ts';
+import type { SipCountKind, SipTransportName } from '../types.ts';
+
+/** Maximum UDP payload over IPv4. */
+const DATAGRAM_BYTES_MAX = 65_507;
+/** Size of the path cache. Paths are cheap to recreate, and senders that use many ports must not exhaust memory. */
+const PATHS_MAX = 20_000;
+const scratch = Buffer.allocUnsafeSlow(DATAGRAM_BYTES_MAX * 3);
+
+class UdpPath implements SipPath {
+  readonly transport = 'udp';
+  readonly isReliable = false;
+  readonly isOpen = true;
+  readonly remote: NetAddress;
+  readonly port: UdpPort;
+
+  constructor(port: UdpPort, remote: NetAddress) {
+    this.port = port;
+    this.remote = remote;
+  }
+
+  get via(): string {
+    return this.port.via;
+  }
+
+  send(message: string | Uint8Array): boolean {
+    return this.port.send(message, this.remote);
+  }
+}
+
+export interface UdpPortInit {
+  readonly network: UdpNetwork;
+  readonly host: string;
+  readonly port: number;
+  readonly advertisedHost: string;
+  readonly streams: SipConnectionPool;
+  readonly events: SipPortEvents;
+  readonly count: (kind: SipCountKind, count: number) => void;
+}
+
+export class UdpPort implements SipPort {
+  readonly local: { readonly host: string; readonly port: number };
+  readonly via: string;
+  readonly #init: UdpPortInit;
+  readonly #socket: UdpSocket;
+  readonly #paths = new Map<NetAddress, UdpPath>();
+  #isOpen = true;
+
+  private constructor(init: UdpPortInit, socket: UdpSocket) {
+    this.#init = init;
+    this.#socket = socket;
+    this.local = { host: init.advertisedHost, port: socket.local.port };
+    this.via = `SIP/2.0/UDP ${bracketed(this.local.host)}:${this.local.port}`;
+  }
+
+  /** Rejects with the socket error. */
+  static async open(init: UdpPortInit): Promise<UdpPort> {
+    let port: UdpPort | null = null;
+    const socket = await init.network.open({
+      host: init.host,
+      port: init.port,
+      receiveBufferBytes: RECEIVE_BUFFER_BYTES,
+      onPacket: (bytes, from, atMs) => port?.receive(bytes, from, atMs),
+    });
+    port = new UdpPort(init, socket);
+    return port;
+  }
+
+  receive(bytes: Uint8Array, from: NetAddress, atMs: number): void {
+    if (!this.#isOpen) return;
+    if (isKeepAlive(bytes)) return this.#init.count('keep-alive', 1);
+    const { events } = this.#init;
+    if (events.trace !== undefined) traceSipText(events.trace, 'received', bytes, this.#path(from));
+    const parsed = parseSip(bytes);
+    if (parsed.ok) events.onMessage(parsed.message, this.#path(from), atMs);
+    else events.onMalformed(parsed.failure, this.#path(from));
+  }
+
+  send(message: string | Uint8Array, to: NetAddress): boolean {
+    if (!this.#isOpen) return false;
+    const { trace } = this.#init.events;
+    if (trace !== undefined) traceSipText(trace, 'sent', message, this.#path(to));
+    if (typeof message !== 'string') {
+      if (message.length > DATAGRAM_BYTES_MAX) return false;
+      this.#socket.send(message, to);
+      return true;
+    }
+    if (message.length > DATAGRAM_BYTES_MAX) return false;
+    const length = scratch.write(message);
+    if (length > DATAGRAM_BYTES_MAX) return false;
+    this.#socket.send(scratch.subarray(0, length), to);
+    return true;
+  }
+
+  pathTo(transport: SipTransportName, host: string, port: number): SipPath {
+    return transport === 'udp'
+      ? this.#path(this.#init.network.address(host, port))
+      : this.#init.streams.pathTo(transport, host, port, this);
+  }
+
+  connectionCount(): number {
+    return this.#init.streams.connectionCount();
+  }
+
+  cut(): void {
+    this.#init.streams.cut();
+  }
+
+  async close(): Promise<void> {
+    this.#isOpen = false;
+    this.#paths.clear();
+    this.#socket.close();
+    await this.#init.streams.close();
+  }
+
+  #path(remote: NetAddress): UdpPath {
+    let path = this.#paths.get(remote);
+    if (path === undefined) {
+      if (this.#paths.size >= PATHS_MAX) this.#paths.clear();
+      path = new UdpPath(this, remote);
+      this.#paths.set(remote, path);
+    }
+    return path;
+  }
+}
+
+/**
+ * Holds one second of responses at thousands of calls per second. With the kernel's default, loss starts at about 3,000
+ * calls per second.
+ */
+const RECEIVE_BUFFER_BYTES = 4_000_000;
+
+/** Recognizes the keep-alives of RFC 5626, 4.4.1 and the variants that phones send: only line breaks or zeros. */
+function isKeepAlive(bytes: Uint8Array): boolean {
+  if (bytes.length > 8) return false;
+  return bytes.every((byte) => byte === 13 || byte === 10 || byte === 0);
+}

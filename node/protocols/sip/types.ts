@@ -1,0 +1,346 @@
+// Public interface of the SIP stack. A stack holds one group's signaling in one worker (sockets, transactions, timers),
+// an agent is one participant, and a call is one dialog with its INVITE. Events are delivered through callbacks, with
+// the clock time of the packet that caused them. Peer behavior never causes an exception.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { UdpNetwork } from '../media/udp/udp.ts';
+import type { SipRequest } from './codec/message.ts';
+
+export type SipTransportName = 'udp' | 'tcp' | 'tls';
+export type HeaderPair = readonly [name: string, value: string];
+
+/** RFC 3261, 17: the round-trip estimate, the maximum retransmission interval, and the maximum lifetime of a message in the network. */
+export interface SipTimers {
+  readonly t1Ms: number;
+  readonly t2Ms: number;
+  readonly t4Ms: number;
+}
+
+/** Anything beyond a limit is counted, and is rejected (503) or fails ('overload'). */
+export interface SipLimits {
+  /** Client and server transactions, including lingering ones. */
+  readonly transactions: number;
+  readonly calls: number;
+  readonly connections: number;
+  /** Queued bytes at which a connection counts as stuck. */
+  readonly connectionQueueBytes: number;
+  /** Maximum size of a message over TCP or TLS. */
+  readonly messageBytes: number;
+  readonly connectTimeoutMs: number;
+  /** A connection whose message stays incomplete for this long is closed. */
+  readonly partialMessageMs: number;
+}
+
+export interface SipTls {
+  /** PEM. Without a certificate and key the stack cannot listen, and receives requests only over connections that it opened. */
+  readonly cert?: string;
+  readonly key?: string;
+  readonly ca?: string;
+  /** If false, any certificate is accepted (for test targets). */
+  readonly isVerified: boolean;
+  readonly serverName?: string;
+}
+
+/** Counted events that belong to no call. For 'malformed-KIND', see SipParseFailure. */
+export type SipCountKind =
+  | 'stray-response'
+  | 'stray-request'
+  | 'stray-ack'
+  | 'forged'
+  | 'late-response'
+  | 'retransmission-sent'
+  | 'retransmission-received'
+  | 'forked-answer'
+  | 'large-request'
+  | 'keep-alive'
+  | 'half-open'
+  | 'connect-failed'
+  | 'connection-lost'
+  | 'connection-stuck'
+  | 'oversized'
+  | 'overload'
+  | 'send-failed'
+  | `malformed-${string}`;
+
+export interface SipStackInit {
+  readonly trace?: Trace | undefined;
+  readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
+  /** Returns a number in [0, 1). */
+  readonly random: () => number;
+  readonly network: UdpNetwork;
+  readonly local: {
+    /** IP literal to bind to. Also used in Via and Contact, unless `advertisedHost` is set. */
+    readonly host: string;
+    /** 0 or absent picks any free port. */
+    readonly port?: number;
+    /** Default transport for URIs that do not specify one. */
+    readonly transport: SipTransportName;
+    readonly advertisedHost?: string;
+  };
+  readonly tls?: SipTls;
+  readonly timers?: Partial<SipTimers>;
+  readonly limits?: Partial<SipLimits>;
+  /** Sends requests over 1300 bytes by TCP (RFC 3261, 18.1.1). Otherwise they use UDP and are counted as 'large-request'. */
+  readonly largeByTcp?: boolean;
+  /** Interval for CRLF CRLF keep-alives on idle connections (RFC 5626, 3.5.1). 0 or absent disables them. */
+  readonly keepAliveMs?: number;
+  /** Resolves a hostname to an IP address. Results are cached for the life of the stack. */
+  readonly lookup: (host: string) => Promise<string>;
+  /**
+   * Called once for each next hop (target, redirect, route, a peer's Contact) before anything is sent to it. It throws
+   * if the hop is not an allowed target, and the request then fails with 'not-admitted'. Responses are not checked. If
+   * absent, all hops are allowed.
+   */
+  readonly admit?: (host: string, port: number) => void;
+  readonly onCount: (kind: SipCountKind, count: number) => void;
+}
+
+export interface SipStack {
+  /** Creates an agent, with a dedicated socket if requested. Rejects with the socket error. */
+  readonly createAgent: (init: SipAgentInit) => Promise<SipAgent>;
+  /** Host and port of the shared socket, as used in Via and Contact. */
+  readonly local: { readonly host: string; readonly port: number };
+  readonly gauges: () => SipGauges;
+  /** Stops all messages and callbacks, closes the sockets and cancels the timers. */
+  readonly close: () => Promise<void>;
+}
+
+export interface SipGauges {
+  readonly agents: number;
+  readonly calls: number;
+  readonly transactions: number;
+  readonly connections: number;
+}
+
+/** Exported by stack.ts. */
+export type CreateSipStack = (init: SipStackInit) => Promise<SipStack>;
+
+export interface SipAgentInit {
+  /** Address of record, a URI: sip:alice@example.test. */
+  readonly aor: string;
+  /** User part of the Contact, which routes requests to this agent on a shared socket. Must be unique in the stack. */
+  readonly contactUser: string;
+  readonly displayName?: string;
+  readonly auth: { readonly user: string; readonly password: string; readonly realm?: string } | null;
+  /** URI of the proxy for all out-of-dialog requests, e.g. sip:10.0.0.1:5060;lr. */
+  readonly outboundProxy: string | null;
+  readonly localSocket: 'shared' | 'own';
+  /** Added to every request. */
+  readonly headers?: readonly HeaderPair[];
+  readonly userAgentName: string;
+  /** Session timer (RFC 4028). If null, a timer is used only when the peer requires it. */
+  readonly sessionTimer?: SessionTimerOptions | null;
+  /** Use of RFC 3262 as the caller: 'supported' offers it, 'required' requires it, and 'off' (the default) omits it. */
+  readonly reliableProvisionals?: 'off' | 'supported' | 'required';
+  /** If absent, calls are rejected with 480. */
+  readonly onInvite?: (call: SipIncomingCall) => void;
+  /** Receives an out-of-dialog MESSAGE, which already has its 200 response. */
+  readonly onMessage?: (text: string, request: SipRequest) => void;
+}
+
+export interface SessionTimerOptions {
+  readonly expiresS: number;
+  /** The RFC requires at least 90. */
+  readonly minS: number;
+  readonly refresher: 'local' | 'remote';
+  readonly refreshBy: 'update' | 'invite';
+}
+
+export interface SipAgent {
+  /** The URI in the Contact header. */
+  readonly contactUri: string;
+  readonly register: (init: SipRegisterInit) => SipRegistration;
+  readonly invite: (init: InviteInit) => SipOutgoingCall;
+  /** Sends an out-of-dialog request, such as OPTIONS or MESSAGE. */
+  readonly request: (init: SipRequestInit) => void;
+  /** Simulates a brief network outage: calls and dedicated connections end without notifying the peer, and the agent registers again. */
+  readonly cut: () => void;
+  /** Silently drops all calls and registrations, and closes a dedicated socket. For a graceful close, hang up and unregister first. */
+  readonly close: () => void;
+}
+
+/** The cause of a failure, as it appears in the report. */
+export type SipFailureCause =
+  /** Timer B, F or H: no response, or no final response after a provisional one. */
+  | 'timeout'
+  /** The request could not be sent: connection refused or unknown host. */
+  | 'transport'
+  /** The request was not sent, because `admit` rejected the destination. */
+  | 'not-admitted'
+  /** The credentials were challenged again or got a 403, or there were none to send. */
+  | 'auth-rejected'
+  | 'cancelled'
+  | 'busy'
+  | 'declined'
+  | 'not-found'
+  | 'unavailable'
+  | 'redirect-limit'
+  /** Any other 4xx, 5xx or 6xx. */
+  | 'rejected'
+  | 'server-error'
+  /** A 420, 421 or 422 that could not be resolved, a 2xx without SDP, or similar. */
+  | 'protocol'
+  /** A local limit was reached. */
+  | 'overload';
+
+export type NoResponseCause = Extract<SipFailureCause, 'timeout' | 'transport' | 'not-admitted' | 'overload'>;
+
+export interface SipFailure {
+  readonly cause: SipFailureCause;
+  /** Null if there was no response. */
+  readonly status: number | null;
+  /** The reason phrase, or the transport error. */
+  readonly reason: string;
+  /** From the Retry-After header. */
+  readonly retryAfterMs: number | null;
+  readonly atMs: number;
+  /** Measured from the start, or from `dueMs` if given. */
+  readonly responseMs: number;
+}
+
+export interface SipRegisterInit {
+  /** Request-URI: sip:registrar.test. */
+  readonly registrar: string;
+  readonly expiresS: number;
+  /** Start time for response times. Defaults to now. */
+  readonly dueMs?: number;
+  /** Fraction of the granted time after which the registration is refreshed. Defaults to 0.8. */
+  readonly refreshFraction?: number;
+  readonly onState: (event: SipRegistrationEvent) => void;
+}
+
+export type SipRegistrationEvent =
+  | {
+      readonly kind: 'registered';
+      readonly atMs: number;
+      readonly responseMs: number;
+      readonly expiresS: number;
+      readonly isRefresh: boolean;
+      /** Number of challenges that were answered. */
+      readonly challenges: number;
+    }
+  /** The agent is unregistered, and does not retry unless `refresh` is called. */
+  | ({ readonly kind: 'failed'; readonly isRefresh: boolean } & SipFailure)
+  /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
+  | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
+
+export interface SipRegistration {
+  readonly state: () => 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
+  /** Refreshes immediately, or retries after a failure. */
+  readonly refresh: () => void;
+  readonly unregister: () => void;
+}
+
+export interface InviteInit {
+  /** Request-URI. */
+  readonly target: string;
+  readonly sdp: string;
+  readonly headers?: readonly HeaderPair[];
+  readonly dueMs?: number;
+  /** Maximum number of redirects (3xx) to follow. Defaults to 5. */
+  readonly redirectsMax?: number;
+  readonly onEvent: SipEventListener;
+}
+
+export type SipEventListener = (event: SipCallEvent, call: SipCall) => void;
+
+/** A call's last event is always 'failed' (never established) or 'ended', unless the agent or stack is closed. */
+export type SipCallEvent =
+  | { readonly kind: 'trying'; readonly atMs: number; readonly responseMs: number }
+  /** A 180, 183 or similar. Forks may cause several. One that arrives after its 200 is only counted, as 'late-response'. */
+  | {
+      readonly kind: 'ringing';
+      readonly status: number;
+      readonly isReliable: boolean;
+      readonly sdp: string | null;
+      readonly atMs: number;
+      readonly responseMs: number;
+    }
+  /** The local INVITE got its 2xx (the ACK is already sent), or the local 2xx got its ACK. `sdp` is the peer's answer or offer. */
+  | { readonly kind: 'answered'; readonly status: number; readonly sdp: string; readonly atMs: number; readonly responseMs: number }
+  | ({ readonly kind: 'failed' } & SipFailure)
+  /** `responseMs` is the time from a local BYE to its final response, or null if there was no such response. */
+  | {
+      readonly kind: 'ended';
+      readonly by: 'local' | 'remote' | 'timeout' | 'session-timer' | 'transport' | 'protocol' | 'cut';
+      readonly reason: string;
+      readonly atMs: number;
+      readonly responseMs: number | null;
+      /** The status with which the peer rejected the BYE. The call ends regardless. */
+      readonly rejectedWith?: number;
+    }
+  /** A re-INVITE or UPDATE with an offer, which must be answered now or later. Without a listener, the last local SDP is resent. */
+  | { readonly kind: 'offer'; readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string; readonly atMs: number; readonly offer: PeerOffer }
+  /** The final response to a local in-call request (INVITE, UPDATE, INFO or OPTIONS, but not BYE). `status` is null if none arrived. */
+  | {
+      readonly kind: 'response';
+      readonly method: 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE';
+      readonly status: number | null;
+      readonly cause: SipFailureCause | null;
+      readonly sdp: string | null;
+      readonly atMs: number;
+      readonly responseMs: number;
+    }
+  | { readonly kind: 'info'; readonly contentType: string; readonly body: string; readonly atMs: number };
+
+export interface PeerOffer {
+  readonly answer: (sdp: string) => void;
+  /** Rejects the offer, by default with 488. The session is unchanged. */
+  readonly reject: (status?: number) => void;
+}
+
+export interface SipCall {
+  readonly direction: 'out' | 'in';
+  readonly callId: string;
+  readonly state: () => 'early' | 'established' | 'ending' | 'over';
+  /** Clock time at which the INVITE was sent or scheduled (outgoing), or received (incoming). */
+  readonly startedAtMs: number;
+  /** URI of the peer, as in To or From. */
+  readonly remoteUri: string;
+  /**
+   * Sends a BYE if established, a CANCEL if outgoing (the call fails with 'cancelled'), or a 480 if incoming. Safe at
+   * any time. `reason` is the value of a Reason header.
+   */
+  readonly hangUp: (reason?: string) => void;
+  /** Sends a new offer, and retries automatically after glare (491, or 500 with a short Retry-After). The result is a 'response' event. */
+  readonly reinvite: (sdp: string) => void;
+  readonly update: (sdp?: string) => void;
+  readonly info: (contentType: string, body: string) => void;
+  readonly options: () => void;
+}
+
+export interface SipOutgoingCall extends SipCall {
+  readonly direction: 'out';
+}
+
+export interface SipIncomingCall extends SipCall {
+  readonly direction: 'in';
+  readonly request: SipRequest;
+  /** The offer, or null if the INVITE had none. The local 2xx then carries the offer, and the ACK the answer. */
+  readonly sdp: string | null;
+  /** Sets the listener for later events. Must be called within `onInvite`. */
+  readonly listen: (onEvent: SipEventListener) => void;
+  /**
+   * Sends a provisional response, by default 180. It is reliable only if the caller supports 100rel, and is then
+   * retransmitted until its PRACK.
+   */
+  readonly ring: (status?: number, options?: { readonly isReliable?: boolean; readonly sdp?: string }) => void;
+  readonly answer: (sdp: string) => void;
+  readonly reject: (status: number, reason?: string, headers?: readonly HeaderPair[]) => void;
+}
+
+export interface SipRequestInit {
+  readonly method: 'OPTIONS' | 'MESSAGE' | 'INFO';
+  readonly target: string;
+  readonly contentType?: string;
+  readonly body?: string;
+  readonly headers?: readonly HeaderPair[];
+  readonly dueMs?: number;
+  readonly onResult: (result: SipRequestResult) => void;
+}
+
+/** A final response with any status, or the lack of one. */
+export type SipRequestResult =
+  | { readonly status: number; readonly reason: string; readonly atMs: number; readonly responseMs: number; readonly cause: null }
+  | ({ readonly status: null } & Omit<SipFailure, 'status'>);

@@ -1,0 +1,205 @@
+// Controls where one link may send, and explains why it found no path. Candidates and ICE servers are untrusted input,
+// so they are limited in number, resolved, and checked against the run's allowed targets by address or by name.
+// Anything skipped is recorded, and becomes part of the failure if no path works.
+
+import { setMaxListeners } from 'node:events';
+import { isIP } from 'node:net';
+import type { Clock } from '../../../base/clock.ts';
+import { networkCause } from '../../../base/network-cause.ts';
+import {
+  formatIceAddress,
+  type IceAddress,
+  type IceCandidate,
+  type IceServerAddress,
+  parseCandidate,
+  parseIceServerUrl,
+  usableHost,
+} from './candidate.ts';
+import { MDNS_GROUP, queryMdns } from './mdns.ts';
+import type { RouteCache } from './routes.ts';
+import type { IceServer, LinkFailure, LinkInit } from './types.ts';
+
+/** Maximum number of candidates considered per ICE session. */
+const CANDIDATES_MAX = 100;
+const NAMES_MAX = 4;
+const SERVERS_MAX = 8;
+/** RFC 8489, 14.3. */
+const USERNAME_LENGTH_MAX = 512;
+/** Maximum number of notes of each kind in a failure. */
+const NOTES_MAX = 4;
+
+export interface AddressGateInit extends Pick<LinkInit, 'toward' | 'admitTarget'> {
+  readonly clock: Clock;
+  readonly routes: RouteCache;
+  readonly towardAddresses: readonly string[];
+  /** The local address on the route to the server. */
+  readonly source: string;
+}
+
+export interface AdmittedServer extends IceServer, IceServerAddress {
+  readonly address: string;
+}
+
+export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
+
+/** Converts a system error that occurred while contacting `where`. */
+export function linkFailureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
+  const error = thrown as NodeJS.ErrnoException;
+  const { side, cause } = networkCause(error);
+  const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
+  // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
+  if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return linkTargetFailure(`${phase}-unreachable`, detail);
+  if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
+  return { side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail };
+}
+
+const notAdmitted = (cause: string, subject: string, patterns: readonly string[]): LinkFailure => ({
+  side: 'generator',
+  cause,
+  detail: `${subject} is not among the run's targets: if you are authorized to load it, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
+});
+
+export class AddressGate {
+  readonly #init: AddressGateInit;
+  /** Rejected addresses, as patterns for `targets`. */
+  readonly #refused: string[] = [];
+  readonly #notes: LinkFailure[] = [];
+  #closing: AbortController | null = null;
+  #isClosed = false;
+  #lineCount = 0;
+  #candidateCount = 0;
+  #nameCount = 0;
+
+  constructor(init: AddressGateInit) {
+    this.#init = init;
+  }
+
+  get source(): string {
+    return this.#init.source;
+  }
+
+  get hasRefused(): boolean {
+    return this.#refused.length > 0;
+  }
+
+  /** Aborted when the link closes. Created on demand, because most links never wait for a server or a name. */
+  get signal(): AbortSignal {
+    if (this.#isClosed) return AbortSignal.abort();
+    this.#closing ??= new AbortController();
+    setMaxListeners(0, this.#closing.signal);
+    return this.#closing.signal;
+  }
+
+  /** Checks an address of the peer. `name` is the hostname that it was resolved from. */
+  admits(remoteAddress: IceAddress, name = remoteAddress.host): boolean {
+    if (this.#isListed(remoteAddress, name)) return true;
+    const pattern = formatIceAddress({ host: remoteAddress.host, port: '*' });
+    if (this.#refused.length < NOTES_MAX && !this.#refused.includes(pattern)) this.#refused.push(pattern);
+    return false;
+  }
+
+  /** Resolves to the candidate with an allowed IP address, or to null. Never rejects. */
+  async candidate(line: string): Promise<IceCandidate | null> {
+    this.#lineCount++;
+    const candidate = this.#candidateCount < CANDIDATES_MAX ? parseCandidate(line) : null;
+    if (candidate === null) return null;
+    if (++this.#candidateCount === CANDIDATES_MAX) this.#noteUnusable(`only its first ${CANDIDATES_MAX} candidates were considered`);
+    const host = isIP(candidate.host) === 0 ? await this.#resolve(candidate.host) : candidate.host;
+    return host !== null && this.admits({ host, port: candidate.port }, candidate.host) ? { ...candidate, host } : null;
+  }
+
+  /** Resolves to the ICE servers that may be contacted. Never rejects. */
+  async servers(servers: readonly IceServer[]): Promise<AdmittedServer[]> {
+    const found = await Promise.all(servers.slice(0, SERVERS_MAX).map((server) => this.#server(server)));
+    return found.filter((server) => server !== undefined);
+  }
+
+  note(failure: LinkFailure): undefined {
+    if (this.#notes.length < NOTES_MAX && !this.#notes.some(({ detail }) => detail === failure.detail)) this.#notes.push(failure);
+  }
+
+  /** Explains why a relay-only link has no relay. */
+  whyNoRelay(): LinkFailure {
+    const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
+    return first ?? linkTargetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
+  }
+
+  /** Explains why no path works. `rejection` is the peer's error response to the connectivity checks. */
+  whyNoPath(tried: readonly IceAddress[], rejection: string | null, waitedMs: number): LinkFailure {
+    const addresses = [...new Set(tried.map(formatIceAddress))].slice(0, NOTES_MAX).join(', ');
+    const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
+    if (rejection !== null)
+      reasons.push(linkTargetFailure('ice-refused', `${addresses} rejected the connectivity checks with ${rejection}`));
+    else if (tried.length > 0) {
+      const advice = 'check that UDP is open and that the server advertises an address reachable from here';
+      reasons.push(linkTargetFailure('ice-no-answer', `no response from ${addresses} within ${waitedMs} ms (${advice})`));
+    }
+    if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#refused));
+    const given = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
+    const first =
+      reasons[0] ??
+      linkTargetFailure('ice-no-candidate', `the peer provided ${given}, and sent no connectivity check within ${waitedMs} ms`);
+    return { ...first, detail: [...new Set([first, ...reasons, ...this.#notes])].map(({ detail }) => detail).join('; ') };
+  }
+
+  /** Resets the limits for an ICE restart. */
+  restart(): void {
+    this.#lineCount = 0;
+    this.#candidateCount = 0;
+    this.#nameCount = 0;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#closing?.abort();
+  }
+
+  #noteUnusable(detail: string): null {
+    this.note(linkTargetFailure('ice-no-candidate', detail));
+    return null;
+  }
+
+  #isListed({ host, port }: IceAddress, name: string): boolean {
+    const { toward, towardAddresses, admitTarget } = this.#init;
+    return [...new Set([towardAddresses.includes(host) ? toward : name, name, host])].some((each) => {
+      try {
+        admitTarget(formatIceAddress({ host: each, port }));
+        return true;
+      } catch {
+        return false;
+      }
+    });
+  }
+
+  async #resolve(name: string): Promise<string | null> {
+    const { clock, routes, source } = this.#init;
+    if (++this.#nameCount > NAMES_MAX) return null;
+    // Longer names under .local are cluster names, which DNS resolves.
+    const isMulticast = /^[^.]+\.local$/.test(name);
+    if (isMulticast && !this.#isListed(MDNS_GROUP, MDNS_GROUP.host))
+      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${formatIceAddress(MDNS_GROUP)}" to \`targets\``);
+    try {
+      const address = isMulticast ? await queryMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
+      return usableHost(address ?? '') ?? this.#noteUnusable(`no address was found for ${name}`);
+    } catch (error) {
+      this.note(linkFailureOfError('ice', name, error));
+      return null;
+    }
+  }
+
+  async #server(server: IceServer): Promise<AdmittedServer | undefined> {
+    const remoteAddress = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseIceServerUrl(server.url) : null;
+    if (remoteAddress === null)
+      return this.note(linkTargetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is not a usable ICE server`));
+    const phase = remoteAddress.isRelay ? 'turn' : 'ice';
+    // Checked before the DNS lookup, because servers advertise public ICE servers and no traffic may leak to outsiders.
+    if (!this.#isListed(remoteAddress, remoteAddress.host))
+      return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [formatIceAddress(remoteAddress)]));
+    try {
+      const [address] = await this.#init.routes.addressesOf(remoteAddress.host);
+      return { ...server, ...remoteAddress, address: address as string };
+    } catch (error) {
+      return this.note(linkFailureOfError(phase, server.url, error));
+    }
+  }
+}

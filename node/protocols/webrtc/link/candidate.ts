@@ -1,0 +1,69 @@
+// Parses and formats ICE candidates (RFC 8839, 5.1), and parses STUN and TURN URLs (RFC 7064, RFC 7065). Only usable
+// candidates are accepted: UDP, component 1 and a unicast address.
+
+import { isIP } from 'node:net';
+import { crc32 } from 'node:zlib';
+import { formatIpv6, parseIpv6 } from '../../media/udp/ip-text.ts';
+
+export interface IceAddress {
+  /** An IP literal without brackets, or a hostname. */
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface IceCandidate extends IceAddress {
+  readonly priority: number;
+}
+
+export interface IceServerAddress extends IceAddress {
+  readonly isRelay: boolean;
+  readonly transport: 'udp' | 'tcp' | 'tls';
+}
+
+/** RFC 8445, 5.1.2.2. */
+const PREFERENCES = { host: 126, prflx: 110, srflx: 100, relay: 0 } as const;
+const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 udp (\d{1,10}) (\S{1,253}) (\d{1,5}) typ \w/i;
+const SERVER = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
+const NAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
+/** Unspecified, multicast and broadcast addresses. For IPv6 also IPv4-mapped ones, and link-local ones, which need a zone. */
+const UNUSABLE_ADDRESS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89ab]\w:)/;
+
+const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
+
+export const formatIceAddress = ({ host, port }: { readonly host: string; readonly port: number | '*' }): string =>
+  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+
+/** `rank` orders candidates of the same type, starting at 0 for the best. */
+export const candidatePriority = (type: keyof typeof PREFERENCES, rank = 0): number =>
+  (PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
+
+/** Returns the host in canonical form, or null if it cannot be a destination. */
+export function usableHost(text: string): string | null {
+  const family = text.includes('%') ? 0 : isIP(text);
+  if (family === 0) return NAME.test(text) ? text.toLowerCase() : null;
+  const host = family === 6 ? formatIpv6(parseIpv6(text)) : text;
+  return UNUSABLE_ADDRESS.test(host) ? null : host;
+}
+
+export function parseCandidate(line: string): IceCandidate | null {
+  const [, priority, address = '', port] = CANDIDATE.exec(line.trim()) ?? [];
+  const host = usableHost(address);
+  return host === null || !isPort(Number(port)) ? null : { host, port: Number(port), priority: Number(priority) };
+}
+
+export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority }: IceCandidate): string {
+  // The grammar requires a related address, but allows it to be masked.
+  const related = type === 'host' ? '' : ` raddr ${host.includes(':') ? '::' : '0.0.0.0'} rport 9`;
+  return `candidate:${crc32(`${priority} ${host}`)} 1 udp ${priority} ${host} ${port} typ ${type}${related}`;
+}
+
+/** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */
+export function parseIceServerUrl(url: string): IceServerAddress | null {
+  const [, scheme, literal, name, portText, transport] = SERVER.exec(url.toLowerCase()) ?? [];
+  const host = usableHost(literal ?? name ?? '');
+  const port = Number(portText ?? (scheme === 'turns' ? 5349 : 3478));
+  if (host === null || !isPort(port) || (scheme === 'stun' && transport === 'tcp') || (scheme === 'turns' && transport === 'udp'))
+    return null;
+  if (scheme === 'turns') return { host, port, isRelay: true, transport: 'tls' };
+  return { host, port, isRelay: scheme === 'turn', transport: transport === 'tcp' ? 'tcp' : 'udp' };
+}

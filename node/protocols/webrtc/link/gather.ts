@@ -1,0 +1,79 @@
+// Gathers the candidates that need a server (RFC 8445, 5.1.1.2), concurrently: a server-reflexive one from each `stun:`
+// URL and a relayed one from each `turn:` URL. A failing server is recorded at the address gate and does not fail the
+// link.
+
+import { isIPv6 } from 'node:net';
+import { sendStunRequest } from './stun-transaction.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
+import type { LinkPaths, LinkPathsInit } from './paths.ts';
+import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
+import { TurnRelay, type TurnRelayInit } from './turn.ts';
+import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportUser } from './turn-transport.ts';
+import type { LinkInit } from './types.ts';
+
+export interface GatherContext
+  extends Pick<LinkPathsInit, 'network' | 'ports' | 'routes' | 'gate'>,
+    Pick<TurnRelayInit, 'clock' | 'onCheck' | 'onFailure'> {
+  readonly paths: LinkPaths;
+  readonly onCandidate: (line: string) => void;
+}
+
+/** Timeout for a server that the link can do without. Without trickle ICE, the description waits this long. */
+const OPTIONAL_WAIT_MS = 3_000;
+/** RFC 8656, 7.4. */
+const PORTS_TRIED = 3;
+
+/** Resolves after the last candidate. Never rejects. */
+export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutMs }: LinkInit, context: GatherContext): Promise<void> {
+  const { gate, onCandidate } = context;
+  const waitMs = isRelayOnly ? timeoutMs : Math.min(timeoutMs, OPTIONAL_WAIT_MS);
+  const emitted = new Set<string>();
+  const servers = (await gate.servers(iceServers)).filter(({ isRelay }) => isRelay || !isRelayOnly);
+  const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
+    const type = server.isRelay ? 'relay' : 'srflx';
+    const place = await (server.isRelay ? relayed : reflexive)(server, waitMs, context).catch((error) => {
+      gate.note(linkFailureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
+      return null;
+    });
+    if (place === null || emitted.has(formatIceAddress(place))) return;
+    emitted.add(formatIceAddress(place));
+    onCandidate(formatCandidate(type, { ...place, priority: candidatePriority(type, rank) }));
+  };
+  await Promise.all(servers.map(gatherFrom));
+}
+
+async function reflexive(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+  const { clock, network, ports, routes, gate, paths } = context;
+  const socket = await paths.socketAt(await routes.sourceToward(server.address));
+  const to = network.address(server.address, server.port);
+  const send = (request: Uint8Array): void => socket.send(request, to);
+  const response = await sendStunRequest(
+    { clock, transactions: ports.transactions, signal: gate.signal, timeoutMs, isReliable: false, send },
+    METHOD.binding,
+    [],
+    null,
+  );
+  const mapped = response === null ? null : stunAddressOf(response, ATTRIBUTE.mappedAddress);
+  if (mapped === null) gate.note(linkTargetFailure('ice-no-answer', `${server.url} returned no mapped address within ${timeoutMs} ms`));
+  const isHostCandidate = mapped?.host === gate.source && mapped.port === socket.local.port;
+  return isHostCandidate ? null : mapped;
+}
+
+async function relayed(server: AdmittedServer, timeoutMs: number, context: GatherContext): Promise<IceAddress | null> {
+  const { clock, network, ports, routes, gate, paths, onCheck, onFailure } = context;
+  const to = network.address(server.address, server.port);
+  for (let tries = 0; tries < PORTS_TRIED && !gate.signal.aborted; tries++) {
+    const socket = server.transport === 'udp' ? await ports.acquire(await routes.sourceToward(server.address), false) : null;
+    const openTransport = (user: TurnTransportUser) =>
+      socket === null ? createStreamTurnTransport(server, clock, user) : createUdpTurnTransport(socket, to, user);
+    const relay = new TurnRelay({ clock, network, transactions: ports.transactions, server, openTransport, onCheck, onFailure });
+    paths.adopt(relay);
+    const outcome = await relay.allocate(isIPv6(gate.source), timeoutMs);
+    if (outcome === 'failed') break;
+    if (outcome === 'mismatch') continue;
+    paths.pairRelay(relay);
+    return relay.local;
+  }
+  return null;
+}

@@ -1,0 +1,266 @@
+// One link: it combines paths with ICE and carries the datagrams of its security layer. Packets are accepted from every
+// path and sent on the selected one. During an ICE restart, the old agent keeps its path alive until the new agent has
+// selected one.
+
+import type { Clock, TimerEntry } from '../../../base/clock.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
+import { linkTargetFailure } from './address-gate.ts';
+import { gatherServerCandidates } from './gather.ts';
+import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
+import { areSameCredentials, checkLinkParameters, localDtlsSetup } from './parameters.ts';
+import { type LinkPath, type LinkPathOwner, LinkPaths, type LinkPathsInit } from './paths.ts';
+import { type CheckHandler, randomText } from './ports.ts';
+import { type DatagramCarrier, isDtls, isMedia, type LinkSecurity } from './security.ts';
+import { randomBytes } from './small-crypto.ts';
+import { ATTRIBUTE, decodeStun, isResponse, stunNumberOf } from './stun.ts';
+import type { LinkFailure, LinkInit, LinkListener, LinkParameters, WebrtcLink } from './types.ts';
+
+export interface IceLinkComponents extends Omit<LinkPathsInit, 'isRelayOnly' | 'impairedLink' | 'owner'> {
+  readonly clock: Clock;
+  readonly security: LinkSecurity;
+  readonly onFreed: (link: IceLink) => void;
+}
+
+/** How long the path is kept for a security layer that cannot close immediately. */
+const LINGER_MS = 2_000;
+/** If all of the peer's candidates were disallowed, it has this long to send a check from an allowed address. */
+const REFUSED_WAIT_MS = 2_000;
+
+export class IceLink implements WebrtcLink, LinkPathOwner, DatagramCarrier {
+  readonly #init: LinkInit;
+  readonly #components: IceLinkComponents;
+  readonly #listener: LinkListener;
+  readonly #security: LinkSecurity;
+  readonly #name: string;
+  readonly #paths: LinkPaths;
+  /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
+  readonly #candidates: (string | null)[] = [];
+  #emittedCount = 0;
+  /** The latest agent, and the agent whose path is in use. */
+  #ice: IceAgent<LinkPath>;
+  #selectedAgent: IceAgent<LinkPath> | null = null;
+  #path: LinkPath | null = null;
+  #deadline: TimerEntry | null = null;
+  /** The first remote description, which is kept because DTLS is not renegotiated. */
+  #remote: LinkParameters | null;
+  #isClosed = false;
+
+  constructor(init: LinkInit, components: IceLinkComponents) {
+    const { network, ports, routes, gate, sharing, line } = components;
+    this.#init = init;
+    this.#components = components;
+    this.#listener = init.listener;
+    this.#security = components.security;
+    this.#remote = init.offered;
+    this.#name = ports.register(this.#onCheck);
+    this.#paths = new LinkPaths({
+      network,
+      ports,
+      routes,
+      gate,
+      sharing,
+      line,
+      impairedLink: init.impairedLink,
+      isRelayOnly: init.isRelayOnly,
+      owner: this,
+    });
+    this.#ice = this.#createAgent(init.offered === null);
+  }
+
+  /** Rejects if no socket can be opened. */
+  async open(): Promise<void> {
+    const { offered, isRelayOnly } = this.#init;
+    if (!isRelayOnly) {
+      const { host, port } = (await this.#paths.socketAt(this.#components.gate.source)).local;
+      this.#candidates.push(formatCandidate('host', { host, port, priority: candidatePriority('host') }));
+    }
+    if (offered !== null) this.setRemote(offered);
+    this.#after(0, () => void this.#gather());
+  }
+
+  get local(): LinkParameters {
+    return { ...this.#ice.local, fingerprints: this.#security.fingerprints, setup: localDtlsSetup(this.#remote), isLite: false };
+  }
+
+  get roundTripMs(): number | null {
+    return this.#selectedAgent?.roundTripMs ?? null;
+  }
+
+  setRemote(remote: LinkParameters): void {
+    const known = this.#ice.remote;
+    if (this.#isClosed || (known !== null && areSameCredentials(known, remote))) return;
+    this.#remote ??= remote;
+    const problem = checkLinkParameters({ ...remote, fingerprints: this.#remote.fingerprints });
+    if (problem !== null) return void this.#after(0, () => this.#fail(problem));
+    if (known !== null) this.restart();
+    if (remote.isLite) this.#ice.isControlling = true;
+    this.#ice.start(remote);
+    this.#deadline = this.#after(this.#init.timeoutMs, () => this.#giveUp());
+  }
+
+  addCandidate(line: string | null): void {
+    const { gate } = this.#components;
+    if (this.#isClosed) return;
+    if (line !== null) void gate.candidate(line).then((candidate) => candidate && this.#paths.add(candidate));
+    else if (this.#init.offered === null && !this.#init.isRelayOnly && gate.hasRefused)
+      this.#after(REFUSED_WAIT_MS, () => this.#paths.all.length === 0 && this.#giveUp());
+  }
+
+  restart(): void {
+    if (this.#isClosed) return;
+    this.#clearDeadline();
+    if (this.#ice !== this.#selectedAgent) this.#ice.close();
+    this.#ice = this.#createAgent(this.#ice.isControlling);
+    this.#components.gate.restart();
+    this.#paths.restart(this.#path);
+    for (const path of this.#paths.all) this.#ice.add(path);
+    this.#emittedCount = 0;
+    this.#after(0, () => this.#emitCandidates());
+  }
+
+  sendRtp(length: number): void {
+    this.#security.sendRtp(length);
+  }
+
+  sendRtcp(length: number): void {
+    this.#security.sendRtcp(length);
+  }
+
+  drops(): number {
+    return this.#paths.drops();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    const { clock, ports, gate } = this.#components;
+    this.#isClosed = true;
+    this.#clearDeadline();
+    this.#ice.close();
+    this.#selectedAgent?.close();
+    gate.close();
+    ports.unregister(this.#name);
+    if (this.#init.impairedLink?.isCut) this.#path = null;
+    if (this.#security.close()) this.free();
+    else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
+  }
+
+  /** Releases the sockets. Called once, after `close`. */
+  free(): void {
+    this.#clearDeadline();
+    this.#path = null;
+    this.#security.free();
+    this.#paths.close();
+    this.#components.onFreed(this);
+  }
+
+  send(datagram: Uint8Array): void {
+    // A close_notify bypasses the impaired link, because its socket is released immediately afterwards.
+    if (this.#isClosed) this.#path?.base.send(datagram, this.#path.remote);
+    else this.#path?.send(datagram);
+  }
+
+  ended(cause: string, what: string): void {
+    if (this.#path !== null) this.#fail(linkTargetFailure(cause, `${formatIceAddress(this.#path.remote)} ${what}`));
+  }
+
+  onPathAdded(path: LinkPath): void {
+    this.#ice.add(path);
+  }
+
+  receive(path: LinkPath, bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    const first = end > start ? (bytes[start] as number) : 0;
+    if (isMedia(first) || isDtls(first)) return this.#security.receive(bytes, start, end, atMs);
+    if (this.#isClosed) return;
+    const message = decodeStun(bytes.subarray(start, end));
+    if (message === null) this.#listener.rejected('malformed');
+    else if (isResponse(message)) for (const agent of this.#agents()) agent.handleBindingResponse(message, path, atMs);
+  }
+
+  readonly #onCheck: CheckHandler = (request, base, sender, atMs) => {
+    if (this.#isClosed) return;
+    const agent = this.#agents().find((each) => each.isAuthenticated(request));
+    const remote = agent === undefined ? null : sender();
+    const path = remote === null ? null : this.#paths.pathForCheck(base, remote, stunNumberOf(request, ATTRIBUTE.priority) ?? 0);
+    if (path !== null) agent?.handleBindingRequest(request, path, atMs);
+  };
+
+  #agents(): IceAgent<LinkPath>[] {
+    return this.#selectedAgent === null || this.#selectedAgent === this.#ice ? [this.#ice] : [this.#ice, this.#selectedAgent];
+  }
+
+  async #gather(): Promise<void> {
+    const { gate } = this.#components;
+    this.#emitCandidates();
+    await gatherServerCandidates(this.#init, {
+      ...this.#components,
+      paths: this.#paths,
+      onCheck: this.#onCheck,
+      onCandidate: (line) => this.#emitCandidates(line),
+      onFailure: (failure, relay, remote) => {
+        const isInUse = this.#path?.base === relay && (remote === null || remote === this.#path.remote);
+        if (isInUse) this.#fail(failure);
+        else gate.note(failure);
+      },
+    });
+    if (this.#candidates.length === 0) this.#fail(gate.whyNoRelay());
+    else this.#emitCandidates(null);
+  }
+
+  #emitCandidates(...more: (string | null)[]): void {
+    this.#candidates.push(...more);
+    while (!this.#isClosed && this.#emittedCount < this.#candidates.length)
+      this.#listener.candidate(this.#candidates[this.#emittedCount++] ?? null);
+  }
+
+  #createAgent(isControlling: boolean): IceAgent<LinkPath> {
+    const agent: IceAgent<LinkPath> = new IceAgent({
+      clock: this.#components.clock,
+      randomBytes,
+      local: { ufrag: this.#name + randomText(8), password: randomText(32) },
+      isControlling,
+      onSelected: (path, mapped, atMs) => this.#select(agent, path, mapped, atMs),
+      onConsentLost: ({ remote }, how) => {
+        // Without consent, not even a close_notify may be sent.
+        this.#path = null;
+        const silence = `has not responded to consent checks for ${CONSENT_TIMEOUT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
+        this.#fail(
+          linkTargetFailure(`consent-${how}`, `${formatIceAddress(remote)} ${how === 'expired' ? silence : 'revoked consent (STUN 403)'}`),
+        );
+      },
+    });
+    return agent;
+  }
+
+  #select(agent: IceAgent<LinkPath>, path: LinkPath, mapped: IceAddress | null, atMs: number): void {
+    this.#path = path;
+    if (agent === this.#selectedAgent) return;
+    const isFirst = this.#selectedAgent === null;
+    this.#selectedAgent?.close();
+    this.#selectedAgent = agent;
+    this.#clearDeadline();
+    const direct = mapped === null || formatIceAddress(mapped) === formatIceAddress(path.base.local) ? 'host' : 'srflx';
+    this.#listener.reached(atMs, path.isRelayed ? 'relay' : direct);
+    if (isFirst && !this.#isClosed) this.#security.start(this.#remote as LinkParameters, this);
+  }
+
+  #after(waitMs: number, callback: () => void): TimerEntry {
+    const { clock } = this.#components;
+    return clock.at(clock.nowMs() + waitMs, () => this.#isClosed || callback());
+  }
+
+  #clearDeadline(): void {
+    if (this.#deadline !== null) this.#components.clock.cancel(this.#deadline);
+    this.#deadline = null;
+  }
+
+  #giveUp(): void {
+    const tried = this.#paths.all.map(({ remote }) => remote);
+    this.#fail(this.#components.gate.whyNoPath(tried, this.#ice.lastRejection, this.#init.timeoutMs));
+  }
+
+  #fail(failure: LinkFailure): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#listener.failed(failure);
+  }
+}

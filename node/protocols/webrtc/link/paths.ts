@@ -1,0 +1,200 @@
+// Manages the candidate pairs (paths) of one link. Each remote candidate is paired with every relay and with the socket
+// that the routing table selects for it, which is opened on demand and which the peer discovers through checks. This
+// one mechanism covers multiple interfaces, IPv6, and a shared socket on which the peer's address is taken. ice.ts
+// selects the path, and all traffic passes through the participant's impaired link, if any.
+
+import { isIP } from 'node:net';
+import type { DelayLine } from '../../media/delay-line.ts';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import { ImpairedPath } from '../../media/impaired-path.ts';
+import type { PacketNetwork } from '../../media/packet-batch.ts';
+import type { NetAddress } from '../../media/udp/udp.ts';
+import { formatIceAddress, type IceCandidate } from './candidate.ts';
+import { type AddressGate, linkFailureOfError } from './address-gate.ts';
+import type { IcePath } from './ice.ts';
+import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
+import type { RouteCache } from './routes.ts';
+
+/** Leaves room for peer-reflexive addresses, which are learned from the peer's checks. */
+const CANDIDATES_MAX = 24;
+const PATHS_MAX = 100;
+
+export interface LinkPathOwner {
+  onPathAdded(path: LinkPath): void;
+  receive(path: LinkPath, bytes: Uint8Array, start: number, end: number, atMs: number): void;
+}
+
+export interface LinkPathsInit {
+  readonly network: PacketNetwork;
+  readonly ports: LinkSockets;
+  readonly routes: RouteCache;
+  readonly gate: AddressGate;
+  /** Null if the link uses dedicated sockets. */
+  readonly sharing: SocketSharing | null;
+  readonly isRelayOnly: boolean;
+  readonly owner: LinkPathOwner;
+  readonly impairedLink: ImpairedLink | undefined;
+  readonly line: DelayLine;
+}
+
+export class LinkPath implements IcePath, DatagramReceiver {
+  readonly base: IceBase;
+  readonly remote: NetAddress;
+  readonly priority: number;
+  /** The peer has signaled or used this path since the last restart. */
+  isFresh = true;
+  readonly #owner: LinkPathOwner;
+  readonly #line: DelayLine;
+  #impairedLink: ImpairedLink | undefined;
+  #up: ImpairedPath | null = null;
+  #down: ImpairedPath | null = null;
+
+  constructor(base: IceBase, remote: NetAddress, priority: number, { owner, impairedLink, line }: LinkPathsInit) {
+    this.base = base;
+    this.remote = remote;
+    this.priority = priority;
+    this.#owner = owner;
+    this.#impairedLink = impairedLink;
+    this.#line = line;
+  }
+
+  get isRelayed(): boolean {
+    return this.base.isRelay;
+  }
+
+  send(bytes: Uint8Array): void {
+    const impairedLink = this.#impairedLink;
+    if (impairedLink?.isCut) return;
+    if (impairedLink?.up) (this.#up ?? this.#openUp()).carry(impairedLink.up, bytes, 0, bytes.length, this.#line.nowMs());
+    else this.base.send(bytes, this.remote);
+  }
+
+  receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    const direction = this.#impairedLink?.down;
+    if (direction) (this.#down ?? this.#openDown()).carry(direction, bytes, start, end, atMs);
+    else this.#owner.receive(this, bytes, start, end, atMs);
+  }
+
+  /** Packets still on the impaired link are discarded. */
+  close(): void {
+    this.#impairedLink = undefined;
+    this.#up?.close();
+    this.#down?.close();
+  }
+
+  #openUp(): ImpairedPath {
+    const { base, remote } = this;
+    this.#up = new ImpairedPath(this.#line, 'up', base.local.port, (packet, length) => base.send(packet.head(length), remote));
+    return this.#up;
+  }
+
+  #openDown(): ImpairedPath {
+    this.#down = new ImpairedPath(this.#line, 'down', 0, ({ bytes }, length, atMs) => this.#owner.receive(this, bytes, 0, length, atMs));
+    return this.#down;
+  }
+}
+
+export class LinkPaths {
+  all: readonly LinkPath[] = [];
+  readonly #init: LinkPathsInit;
+  readonly #isShared: boolean;
+  readonly #sockets = new Map<string, Promise<IceBase>>();
+  readonly #bases: IceBase[] = [];
+  /** The remote candidates and their priorities, kept for relays that are allocated later. */
+  readonly #candidates = new Map<NetAddress, number>();
+  #isClosed = false;
+
+  constructor(init: LinkPathsInit) {
+    this.#init = init;
+    this.#isShared = init.sharing?.isSafe ?? false;
+  }
+
+  /** Returns the link's socket at a local address. Rejects with a socket error. */
+  socketAt(host: string, isShared = this.#isShared): Promise<IceBase> {
+    const key = `${host} ${isShared}`;
+    const socket = this.#sockets.get(key) ?? this.#init.ports.acquire(host, isShared).then((base) => this.adopt(base));
+    this.#sockets.set(key, socket);
+    return socket;
+  }
+
+  /** Takes ownership of a base, which is released with the link. */
+  adopt(base: IceBase): IceBase {
+    if (this.#isClosed) base.close();
+    else this.#bases.push(base);
+    return base;
+  }
+
+  /** Pairs an adopted relay once it has its address. */
+  pairRelay(relay: IceBase): void {
+    for (const [remote, priority] of this.#candidates) this.#pair(relay, remote, priority);
+  }
+
+  /** Adds a candidate that has passed the address gate. Never rejects. */
+  async add(candidate: IceCandidate): Promise<void> {
+    const { network, routes, gate, isRelayOnly } = this.#init;
+    const { host, port, priority } = candidate;
+    if (this.#isClosed || this.#candidates.size >= CANDIDATES_MAX) return;
+    let remote: NetAddress | null = null;
+    try {
+      remote = network.address(host, port);
+      this.#candidates.set(remote, priority);
+      if (!isRelayOnly) {
+        const source = await routes.sourceToward(host);
+        if (this.#pair(await this.socketAt(source), remote, priority) === null)
+          this.#pair(await this.socketAt(source, false), remote, priority);
+      }
+    } catch (error) {
+      gate.note(linkFailureOfError('ice', formatIceAddress(candidate), error));
+    }
+    for (const base of this.#bases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
+  }
+
+  /** Returns the path on which an authenticated check arrived, or null if responding on it is not allowed. */
+  pathForCheck(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
+    const isAdmitted = this.all.some((path) => path.remote === remote) || this.#init.gate.admits(remote);
+    return isAdmitted && this.#bases.includes(base) ? this.#pair(base, remote, priority) : null;
+  }
+
+  /** Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early. */
+  restart(inUse: LinkPath | null): void {
+    this.#keep((path) => path.isFresh || path === inUse);
+    for (const path of this.all) path.isFresh = false;
+    this.#candidates.clear();
+  }
+
+  drops(): number {
+    return this.#bases.reduce((sum, base) => sum + base.drops(), 0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#keep(() => false);
+    for (const base of this.#bases) base.close();
+  }
+
+  #keep(isKept: (path: LinkPath) => boolean): void {
+    for (const path of this.all.filter((each) => !isKept(each))) {
+      const { base, remote } = path;
+      path.close();
+      base.release(remote);
+      this.#init.sharing?.forget(remote, this);
+    }
+    this.all = this.all.filter(isKept);
+  }
+
+  #pair(base: IceBase, remote: NetAddress, priority: number): LinkPath | null {
+    const { owner, sharing } = this.#init;
+    const known = this.all.find((path) => path.base === base && path.remote === remote);
+    if (known !== undefined) {
+      known.isFresh = true;
+      return known;
+    }
+    if (this.#isClosed || this.all.length >= PATHS_MAX || isIP(base.local.host) !== remote.family) return null;
+    const path = new LinkPath(base, remote, priority, this.#init);
+    if (!base.claim(remote, path)) return null;
+    sharing?.note(remote, this);
+    this.all = [...this.all, path];
+    owner.onPathAdded(path);
+    return path;
+  }
+}

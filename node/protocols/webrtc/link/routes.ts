@@ -1,0 +1,36 @@
+// Caches the system lookups that links share: the addresses of a hostname, and the local address that routes to a host.
+// Results are cached for a limited time, and failures are not cached.
+
+import { lookup } from 'node:dns/promises';
+import type { Clock } from '../../../base/clock.ts';
+import { localAddressToward } from '../../media/udp/local-address.ts';
+
+const CACHE_MS = 30_000;
+const CACHE_SIZE_MAX = 1_024;
+/** No packet is sent to this port. */
+const ANY_PORT = 9;
+
+/** Both functions reject with a Node-style `code`. */
+export interface RouteCache {
+  /** Resolves to at least one address, IPv4 first. An IP literal resolves to itself. */
+  readonly addressesOf: (host: string) => Promise<readonly string[]>;
+  readonly sourceToward: (address: string) => Promise<string>;
+}
+
+function cached<T>(clock: Clock, load: (key: string) => Promise<T>): (key: string) => Promise<T> {
+  const answers = new Map<string, { readonly answer: Promise<T>; readonly untilMs: number }>();
+  return (key) => {
+    const kept = answers.get(key);
+    if (kept !== undefined && clock.nowMs() < kept.untilMs) return kept.answer;
+    if (answers.size >= CACHE_SIZE_MAX) answers.clear();
+    const answer = load(key);
+    answers.set(key, { answer, untilMs: clock.nowMs() + CACHE_MS });
+    answer.catch(() => answers.delete(key));
+    return answer;
+  };
+}
+
+export const createRouteCache = (clock: Clock): RouteCache => ({
+  addressesOf: cached(clock, async (host) => (await lookup(host, { all: true, order: 'ipv4first' })).map(({ address }) => address)),
+  sourceToward: cached(clock, (address) => localAddressToward(address, ANY_PORT)),
+});

@@ -1,0 +1,119 @@
+// Interfaces of a link, the single secured transport of a peer connection: ICE (RFC 8445) and DTLS-SRTP (RFC 5764),
+// with all media bundled and RTCP multiplexed. A link exchanges plain RTP and RTCP, and knows nothing about SDP media
+// sections or packet contents.
+
+import type { Clock } from '../../../base/clock.ts';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { PacketNetwork } from '../../media/packet-batch.ts';
+import type { RtcTransport } from '../../media/sdp/sdp-webrtc.ts';
+
+/** The transport parameters in one side's description. */
+export type LinkParameters = RtcTransport;
+
+export interface IceServer {
+  /** `stun:host:port`, `turn:host:port?transport=tcp`, `turns:host:port` (RFC 7064, 7065). */
+  readonly url: string;
+  readonly username?: string | undefined;
+  readonly credential?: string | undefined;
+}
+
+export interface LinkFailure {
+  readonly side: 'target' | 'generator';
+  /** Stable identifier that starts with the phase: `ice-no-answer`, `dtls-fingerprint`, `consent-expired`. */
+  readonly cause: string;
+  /** A description for the user: the peer concerned, and what to check. */
+  readonly detail: string;
+}
+
+/** A data channel (RFC 8831). */
+export interface DataChannel {
+  readonly label: string;
+  /** Returns false if the channel is closed or its send buffer is full. */
+  send(message: string | Uint8Array): boolean;
+  onMessage: ((message: string | Uint8Array) => void) | null;
+}
+
+/**
+ * Never called synchronously from `WebrtcLinks.open`, or after `close`. Times are on the worker's clock, and packet times
+ * come from the kernel.
+ */
+export interface LinkListener {
+  /** A local candidate in SDP form without `a=`, or null after the last. */
+  candidate(line: string | null): void;
+  /** A candidate pair works. Called again after a restart. `kind` is the type of the local candidate. */
+  reached(atMs: number, kind: 'host' | 'srflx' | 'relay'): void;
+  /** Called once, when keys are established and the peer's fingerprint is verified. */
+  secured(atMs: number): void;
+  /** An authenticated, non-replayed packet, decrypted in bytes[start, end). The bytes are valid only during the callback. */
+  rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void;
+  rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void;
+  /** An unusable packet: `auth`, `replayed` or `malformed`. */
+  rejected(kind: string): void;
+  /** A local or remote data channel has opened. */
+  channel(channel: DataChannel): void;
+  /** Called once, after the link has closed itself. */
+  failed(failure: LinkFailure): void;
+}
+
+export interface LinkInit {
+  /** The peer's parameters if it made the offer, or null if the local side offers. */
+  readonly offered: LinkParameters | null;
+  /** A host near the peer, such as its signaling server. The route to it determines the host candidate's address. */
+  readonly toward: string;
+  readonly iceServers: readonly IceServer[];
+  readonly isRelayOnly: boolean;
+  /** With `shared`, links share a socket as long as their peers' addresses differ. */
+  readonly ports: 'shared' | 'own';
+  /** Labels of the data channels to open. If null, the link has no data channels, not even the peer's. */
+  readonly channels: readonly string[] | null;
+  /** Applies separately to ICE and to DTLS. */
+  readonly timeoutMs: number;
+  /** Throws for a `host:port` that is not an allowed target of the run. Nothing is sent to it. */
+  readonly admitTarget: (hostPort: string) => void;
+  readonly listener: LinkListener;
+  /** The impaired link of the participant that owns this link. */
+  readonly impairedLink?: ImpairedLink | undefined;
+}
+
+export interface WebrtcLink {
+  readonly local: LinkParameters;
+  /** From the last successful check, or null before the first. */
+  readonly roundTripMs: number | null;
+  /**
+   * Applies the answer or a later description. Changed credentials restart ICE, with new local credentials unless
+   * `restart` has already created them.
+   */
+  setRemote(remote: LinkParameters): void;
+  /** Adds a remote candidate, with or without `a=`, even before `setRemote`. Null marks the end. Unusable candidates are ignored. */
+  addCandidate(line: string | null): void;
+  /** Creates new credentials in `local` and emits the candidates again. Media keeps its path until a new one is selected. */
+  restart(): void;
+  /** Encrypts and sends the first `length` bytes of `WebrtcLinks.out`, and may overwrite them. Has no effect until the link is secured. */
+  sendRtp(length: number): void;
+  sendRtcp(length: number): void;
+  /** Total packets that the kernel dropped at this link's sockets. */
+  drops(): number;
+  close(): void;
+}
+
+export interface LinksInit {
+  readonly clock: Clock;
+  /** Must be dedicated to the links, which set its sink. Its creator closes it. */
+  readonly network: PacketNetwork;
+}
+
+/** All links of a process. */
+export interface WebrtcLinks {
+  /** The buffer in which a packet of up to 1,400 bytes is written, from offset 0, before it is sent. */
+  readonly out: Uint8Array;
+  /** Why all links use node-datachannel and what that costs, or null if they do not. */
+  readonly fallback: string | null;
+  /**
+   * Rejects with a Node-style `code` if there is no socket or route, or with QUILT_NO_LIBRARY if node-datachannel is
+   * needed but missing.
+   */
+  open(init: LinkInit): Promise<WebrtcLink>;
+  /** Returns the reason that measurements since the last call are tainted, or null. */
+  takeTaint?(): string | null;
+  close(): void;
+}

@@ -1,0 +1,155 @@
+// The media session of a secured peer connection: its publisher and subscriber, their RTCP exchange with the peer, and
+// the periodic tasks. All work happens when the scheduler runs it or when a packet arrives.
+
+import type { Clock } from '../../base/clock.ts';
+import { RtcpSession } from '../media/rtcp-session.ts';
+import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
+import { readFeedback } from '../media/codec/rtcp-feedback.ts';
+import { NACK_DELAY_MS } from './nack-tracker.ts';
+import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
+import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';
+import { RtcpSender } from './rtcp-sender.ts';
+import { onGrid, type ScheduledPeer } from './scheduler.ts';
+import { MediaSubscriber, type MediaSubscriberInit } from './subscriber.ts';
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** Congestion feedback is sent on every tick. Report and interval lengths are counted in ticks. */
+const TICK_MS = 100;
+const REPORT_TICKS = 10;
+const INTERVAL_TICKS = 50;
+/** A locally dropped packet can affect the measurements for this many ticks, possibly into the next interval. */
+const DROP_EFFECT_TICKS = 20;
+const NACK_POLL_MS = 20;
+/** Receivers report at least every five seconds, randomized by up to 50%. */
+const RTCP_TIMEOUT_MS = 15_000;
+/** Assumed until a round-trip time is measured. */
+const DEFAULT_ROUND_TRIP_MS = 100;
+
+export interface MediaSessionInit extends MediaPublisherInit, Pick<MediaSubscriberInit, 'peer' | 'publishers' | 'onPair'> {
+  readonly clock: Clock;
+}
+
+export class MediaSession implements ScheduledPeer {
+  readonly subscriber: MediaSubscriber;
+  readonly #init: MediaSessionInit;
+  readonly #publisher: MediaPublisher;
+  readonly #rtcp: RtcpSender;
+  readonly #roundTrips = new RtcpSession();
+  readonly #id: number;
+  #dueMs = NEVER;
+  #nackDueMs = NEVER;
+  #tickDueMs: number;
+  #ticks = 0;
+  /** The socket's drop counts at the points after which drops affect this interval and the next. */
+  #drops: number;
+  #nextDrops = 0;
+  /** Time of the peer's last RTCP, or of the start of sending. NEVER once the silence has been reported. */
+  #lastRtcpMs: number;
+  #isClosed = false;
+
+  constructor(init: MediaSessionInit, nowMs: number) {
+    const { link, peer, publishers, series, onPair } = init;
+    this.#init = init;
+    this.#lastRtcpMs = nowMs;
+    this.#rtcp = new RtcpSender(link, init.out, init.party);
+    this.#publisher = new MediaPublisher(init, nowMs);
+    this.subscriber = new MediaSubscriber({ peer, publishers, series, onPair, rtcp: this.#rtcp, path: this });
+    this.#id = init.schedule.join(this);
+    this.#tickDueMs = onGrid(nowMs + TICK_MS);
+    this.#drops = link.drops();
+  }
+
+  setNegotiated({ sending, receiving }: NegotiatedMedia, hasReducedRtcp: boolean, sinceMs: number): void {
+    this.#rtcp.isReduced = hasReducedRtcp;
+    this.#publisher.setSending(sending, this.#init.clock.nowMs());
+    this.subscriber.setLines(receiving, sinceMs);
+    this.#scheduleBy(sinceMs);
+  }
+
+  roundTripMs(): number {
+    return this.#measuredMs() ?? DEFAULT_ROUND_TRIP_MS;
+  }
+
+  /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
+  #measuredMs(): number | null {
+    return this.#roundTrips.roundTripMs ?? this.#init.link.roundTripMs;
+  }
+
+  hasDropped(): boolean {
+    return this.#init.link.drops() !== this.#drops;
+  }
+
+  onRtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    if (!this.subscriber.onPacket(bytes, start, end, atMs) || this.#nackDueMs !== NEVER) return;
+    this.#nackDueMs = onGrid(atMs + NACK_DELAY_MS);
+    this.#scheduleBy(this.#nackDueMs);
+  }
+
+  onRtcp(bytes: Uint8Array, atMs: number): void {
+    const parsed = parseRtcp(bytes, 'reduced');
+    if (!parsed.ok) return this.#init.series.reject('rtcp');
+    this.#lastRtcpMs = atMs;
+    this.#publisher.setNow(this.#init.clock.nowMs());
+    for (const part of parsed.packets) {
+      if (part.type === 'sr') this.subscriber.onSenderReport(part, atMs);
+      if (part.type === 'sr' || part.type === 'rr') for (const block of part.reports) this.#onReportBlock(block, atMs);
+      else if (part.type === 'bye') for (const ssrc of part.ssrcs) this.subscriber.onBye(ssrc, atMs);
+      else if (part.type === 'unknown') readFeedback(part, this.#publisher);
+    }
+  }
+
+  #onReportBlock(block: ReportBlock, atMs: number): void {
+    if (this.#publisher.onReportBlock(block, atMs)) this.#roundTrips.onReportBlock(block, atMs);
+  }
+
+  runDue(nowMs: number): void {
+    this.#dueMs = NEVER;
+    const sendMs = this.#publisher.sendDue(nowMs);
+    if (this.#nackDueMs <= nowMs) this.#nackDueMs = this.subscriber.requestRepairs(nowMs) ? onGrid(nowMs + NACK_POLL_MS) : NEVER;
+    if (this.#tickDueMs <= nowMs) this.#tick(nowMs);
+    this.#scheduleBy(Math.min(sendMs, this.#nackDueMs, this.#tickDueMs));
+  }
+
+  #scheduleBy(dueMs: number): void {
+    if (this.#isClosed || dueMs >= this.#dueMs) return;
+    this.#dueMs = dueMs;
+    this.#init.schedule.setDue(this.#id, dueMs);
+  }
+
+  #tick(nowMs: number): void {
+    const missed = Math.floor((nowMs - this.#tickDueMs) / TICK_MS);
+    this.#tickDueMs += (missed + 1) * TICK_MS;
+    // After a local stall, packets that arrived meanwhile are unread, not missing.
+    if (missed >= REPORT_TICKS / 2) return;
+    this.#ticks++;
+    this.subscriber.sendCongestionFeedback(nowMs);
+    if ((this.#ticks + DROP_EFFECT_TICKS) % INTERVAL_TICKS === 0) this.#nextDrops = this.#init.link.drops();
+    if (this.#ticks % INTERVAL_TICKS === 0) this.#endInterval(nowMs, false);
+    if (this.#ticks % REPORT_TICKS !== REPORT_TICKS / 2) return;
+    // As in browsers: every second for video, and every five seconds for audio.
+    const kinds = this.#ticks % INTERVAL_TICKS < REPORT_TICKS ? RTC_MEDIA_KINDS : (['video'] as const);
+    for (const kind of kinds) this.#rtcp.report(this.#publisher.reports(kind, nowMs), this.subscriber.blocks(kind, nowMs), false);
+    this.subscriber.checkMedia(nowMs, false);
+    if (!this.#publisher.isSending) this.#lastRtcpMs = nowMs;
+    if (nowMs - this.#lastRtcpMs < RTCP_TIMEOUT_MS) return;
+    this.#lastRtcpMs = NEVER;
+    this.#init.peer.onProblem('no-feedback', `no RTCP for ${RTCP_TIMEOUT_MS / 1000} s: the published media may not be arriving`);
+  }
+
+  #endInterval(nowMs: number, isEnd: boolean): void {
+    const roundTripMs = this.#measuredMs();
+    if (roundTripMs !== null) this.#init.series.roundTripMs.record(roundTripMs);
+    this.#publisher.endInterval();
+    this.subscriber.endInterval(nowMs, isEnd);
+    this.#drops = this.#nextDrops;
+  }
+
+  /** Sends an RTCP BYE and records the last interval. */
+  close(nowMs: number): void {
+    this.#isClosed = true;
+    this.#init.schedule.leave(this.#id);
+    for (const kind of RTC_MEDIA_KINDS) this.#rtcp.report(this.#publisher.reports(kind, nowMs), [], true);
+    this.subscriber.checkMedia(nowMs, true);
+    this.#endInterval(nowMs, true);
+  }
+}

@@ -1,0 +1,52 @@
+// Generates a participant's audio: a tone while it talks, and silence otherwise. Each packet carries its audio level
+// (RFC 6464), from which servers detect the active speaker. With DTX, silence is one small packet every 400 ms, as in
+// Opus.
+
+import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../media/codec/opus.ts';
+import type { SendParameters } from './negotiation.ts';
+import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
+import type { AudioProfile } from './types.ts';
+
+export const AUDIO_FRAME_MS = 20;
+const DTX_FRAMES = 20;
+const PAYLOAD_BYTES_MAX = 1_275;
+/** Voice activity at -20 dBov, above the level that servers require of a speaker. */
+const TALKING_LEVEL = 0x80 | 20;
+const SILENT_LEVEL = 127;
+
+export class Microphone {
+  readonly source: LocalSource;
+  readonly #outlet: RtpSender;
+  readonly #hasDtx: boolean;
+  readonly #bytes: number;
+  #sending: SendParameters | null = null;
+  #isLong = false;
+  #silentFrames = DTX_FRAMES;
+
+  constructor({ hasDtx, rateBps }: AudioProfile, source: LocalSource, outlet: RtpSender) {
+    this.source = source;
+    this.#outlet = outlet;
+    this.#hasDtx = hasDtx;
+    this.#bytes = Math.min(PAYLOAD_BYTES_MAX, Math.round((rateBps * AUDIO_FRAME_MS) / 8_000));
+  }
+
+  setSending(sending: SendParameters | null): void {
+    this.#sending = sending;
+    this.#isLong = sending !== null && hasLongHeaders(sending);
+  }
+
+  capture(dueMs: number, isTalking: boolean): void {
+    const sending = this.#sending;
+    const isPaused = this.#hasDtx && !isTalking;
+    const silentFrames = this.#silentFrames;
+    this.#silentFrames = isPaused ? silentFrames + 1 : 0;
+    if (sending === null || (isPaused && silentFrames % DTX_FRAMES !== 0)) return;
+    const { source } = this;
+    const outlet = this.#outlet;
+    const marker = !isPaused && silentFrames > 0 ? 0x80 : 0;
+    outlet.begin(sending, this.#isLong, source, marker | sending.codec.payloadType, source.sequence++, source.timestampAt(dueMs));
+    const { level } = sending.extensions;
+    if (level !== 0) outlet.out[outlet.extend(level, 1)] = isTalking ? TALKING_LEVEL : SILENT_LEVEL;
+    outlet.send(source, writeOpus(isTalking ? OPUS_TONE : OPUS_SILENCE, isPaused ? 0 : this.#bytes, outlet.out, outlet.payloadAt()));
+  }
+}

@@ -1,0 +1,110 @@
+// Tracks one stream's missing packets and decides when to send NACKs for them. Each packet is counted once its outcome
+// is known: received directly (even out of order, before any NACK), repaired after a NACK, or given up.
+
+import { unwrap16 } from '../../base/binary/big-endian.ts';
+
+/** Waits this long for reordering before the first NACK. */
+export const NACK_DELAY_MS = 10;
+const NACKS_MAX = 10;
+/** This many fit in one feedback packet. Beyond that, a keyframe is cheaper than retransmissions. */
+const MISSING_MAX = 250;
+/** A larger jump is a sequence restart, not loss (RFC 3550, A.1). */
+const JUMP_MAX = 3_000;
+
+/** Returned by `receive` for a duplicate, or for a packet that is no longer awaited. */
+export const NOT_NEW = -1;
+
+export interface PacketOutcomes {
+  direct: number;
+  repaired: number;
+  unrecovered: number;
+}
+
+export class NackTracker {
+  /** Extended highest sequence number, or -1 before the first packet. */
+  highest = -1;
+  /** Counts for receiver reports as RFC 3550 defines them, excluding packets of the RTX stream. */
+  expected = 0;
+  received = 0;
+  #outcomes: PacketOutcomes = { direct: 0, repaired: 0, unrecovered: 0 };
+  /** In ascending order. */
+  readonly #missing = new Map<number, { readonly sinceMs: number; lastNackMs: number; nackCount: number }>();
+
+  get isWaiting(): boolean {
+    return this.#missing.size > 0;
+  }
+
+  isAwaited(sequence: number): boolean {
+    return this.#missing.has(sequence);
+  }
+
+  /** Records a packet. Returns its extended sequence number, which never wraps, or NOT_NEW. */
+  receive(low16: number, isRepair: boolean, atMs: number): number {
+    let sequence = unwrap16(low16, this.highest);
+    if (this.highest < 0 || Math.abs(sequence - this.highest) > JUMP_MAX) {
+      if (isRepair) return NOT_NEW;
+      this.giveUp(Number.POSITIVE_INFINITY);
+      sequence = this.highest + 1 + ((low16 - this.highest - 1) & 0xffff);
+      this.highest = sequence - 1;
+    }
+    let isRepaired = isRepair;
+    if (sequence > this.highest) this.#advance(sequence, atMs);
+    else {
+      const missing = this.#missing.get(sequence);
+      if (missing === undefined) return NOT_NEW;
+      this.#missing.delete(sequence);
+      isRepaired ||= missing.nackCount > 0;
+    }
+    if (!isRepair) this.received++;
+    if (isRepaired) this.#outcomes.repaired++;
+    else this.#outcomes.direct++;
+    return sequence;
+  }
+
+  #advance(sequence: number, atMs: number): void {
+    const skipped = sequence - this.highest - 1;
+    if (skipped > 0 && this.#missing.size + skipped > MISSING_MAX) {
+      this.giveUp(Number.POSITIVE_INFINITY);
+      this.#outcomes.unrecovered += skipped;
+    } else
+      for (let each = this.highest + 1; each < sequence; each++) this.#missing.set(each, { sinceMs: atMs, lastNackMs: atMs, nackCount: 0 });
+    this.expected += skipped + 1;
+    this.highest = sequence;
+  }
+
+  /** Returns the sequence numbers to NACK now, for the first time or `againMs` after the previous NACK. */
+  dueNacks(nowMs: number, againMs: number): number[] {
+    const sequences: number[] = [];
+    for (const [sequence, missing] of this.#missing) {
+      if (missing.nackCount >= NACKS_MAX || nowMs - missing.lastNackMs < (missing.nackCount === 0 ? NACK_DELAY_MS : againMs)) continue;
+      missing.nackCount++;
+      missing.lastNackMs = nowMs;
+      sequences.push(sequence);
+    }
+    return sequences;
+  }
+
+  /** Gives up on packets that were already missing at `missedByMs`. */
+  giveUp(missedByMs: number): void {
+    for (const [sequence, { sinceMs }] of this.#missing) {
+      if (sinceMs > missedByMs) return;
+      this.#missing.delete(sequence);
+      this.#outcomes.unrecovered++;
+    }
+  }
+
+  /** Restarts tracking for a new SSRC. */
+  restart(): void {
+    this.giveUp(Number.POSITIVE_INFINITY);
+    this.highest = -1;
+    this.expected = 0;
+    this.received = 0;
+  }
+
+  /** Returns the outcomes since the last call. */
+  takeOutcomes(): PacketOutcomes {
+    const outcomes = this.#outcomes;
+    this.#outcomes = { direct: 0, repaired: 0, unrecovered: 0 };
+    return outcomes;
+  }
+}

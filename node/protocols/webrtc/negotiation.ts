@@ -1,0 +1,194 @@
+// Offer/answer for a peer connection (RFC 8829) on parsed m-lines: builds offers and answers, and computes the
+// negotiated result. A participant sends at most one audio and one video track, each on the first m-line that accepts
+// it, and receives on any number of m-lines. The functions are pure; sdp-webrtc.ts handles the text.
+
+import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
+import type { RtcVideoCodec } from '../media/codec/video/types.ts';
+import { type ExtensionIds, NO_EXTENSIONS } from '../media/codec/rtp-extensions.ts';
+import type { RtcCodec, RtcSection, RtcSource } from '../media/sdp/sdp-webrtc.ts';
+import type { PublishProfile, RtcMediaKind } from './types.ts';
+
+export const RTC_MEDIA_KINDS = ['audio', 'video'] as const;
+export const RIDS: readonly string[] = ['q', 'h', 'f'];
+
+export interface LocalParty {
+  /** Must be a valid SDP token. */
+  readonly name: string;
+  readonly sends: PublishProfile;
+  /** The first of its SSRCs. */
+  readonly ssrc: number;
+  readonly hasChannels: boolean;
+}
+
+/** Audio uses the party's first SSRC, and each video layer the next two. */
+export const videoSource = ({ ssrc }: LocalParty, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
+  ssrc: ssrc + 1 + 2 * layer,
+  repairSsrc: ssrc + 2 + 2 * layer,
+});
+
+const FEEDBACK = { audio: ['transport-cc'], video: ['goog-remb', 'transport-cc', 'ccm fir', 'nack', 'nack pli'] } as const;
+const AUDIO_IDS: ExtensionIds = { ...NO_EXTENSIONS, level: 1, sendTime: 2, transport: 3, mid: 4 };
+const VIDEO_IDS: ExtensionIds = { ...AUDIO_IDS, level: 0, rid: 10, repairedRid: 11, dependencies: 12 };
+
+const telephonyCodec = (payloadType: number, name: string): RtcCodec => ({
+  payloadType,
+  name,
+  clockRateHz: 8_000,
+  feedback: [],
+  repairType: null,
+});
+function video(payloadType: number, name: RtcVideoCodec, fmtp = VIDEO_PAYLOAD_FORMATS[name].fmtp): RtcCodec {
+  const codec = { payloadType, name, clockRateHz: 90_000, feedback: FEEDBACK.video, repairType: payloadType + 1 };
+  return fmtp === undefined ? codec : { ...codec, fmtp };
+}
+const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
+
+/** All codecs that can be received. The first entry of each name can also be sent. */
+const CODECS: Readonly<Record<RtcMediaKind, readonly RtcCodec[]>> = {
+  audio: [
+    {
+      payloadType: 111,
+      name: 'opus',
+      clockRateHz: 48_000,
+      channels: 2,
+      fmtp: 'minptime=10;useinbandfec=1',
+      feedback: FEEDBACK.audio,
+      repairType: null,
+    },
+    telephonyCodec(9, 'G722'),
+    telephonyCodec(0, 'PCMU'),
+    telephonyCodec(8, 'PCMA'),
+  ],
+  video: [
+    video(96, 'VP8'),
+    video(98, 'H264'),
+    video(100, 'VP9'),
+    video(102, 'AV1'),
+    video(104, 'H264', h264('42001f')),
+    video(106, 'H264', h264('4d001f')),
+    video(108, 'H264', h264('64001f')),
+  ],
+};
+
+const isNamed = ({ name }: RtcCodec, wanted: string): boolean => name.toUpperCase() === wanted.toUpperCase();
+export const isRtcMediaKind = (kind: string): kind is RtcMediaKind => kind === 'audio' || kind === 'video';
+export const sentCodecs = (sends: PublishProfile, kind: RtcMediaKind): readonly string[] =>
+  kind === 'video' ? (sends.video?.codecs ?? []) : sends.audio === null ? [] : ['opus'];
+
+function canSend(sends: PublishProfile, kind: RtcMediaKind, codec: RtcCodec): boolean {
+  // Other H.264 packetization modes, and VP9 and AV1 profiles with other color formats, are different formats under the
+  // same name.
+  const isOther = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
+  return !isOther && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
+}
+
+const sourceOf = (party: LocalParty, kind: RtcMediaKind, codecs: readonly RtcCodec[]): RtcSource => {
+  if (kind === 'audio') return { ssrc: party.ssrc, repairSsrc: null };
+  const source = videoSource(party, 0);
+  return codecs.some(({ repairType }) => repairType !== null) ? source : { ...source, repairSsrc: null };
+};
+
+const EMPTY_SECTION: RtcSection = {
+  kind: 'application',
+  mid: '',
+  protocol: 'UDP/DTLS/SCTP',
+  formats: 'webrtc-datachannel',
+  isRejected: false,
+  sends: false,
+  receives: false,
+  codecs: [],
+  extensions: NO_EXTENSIONS,
+  source: null,
+  stream: null,
+  simulcast: null,
+  rateBpsMax: null,
+};
+
+export function offerSections(party: LocalParty, receives: Readonly<Record<RtcMediaKind, number>>): RtcSection[] {
+  const sections: RtcSection[] = [];
+  for (const kind of RTC_MEDIA_KINDS) {
+    const extensions = kind === 'audio' ? AUDIO_IDS : VIDEO_IDS;
+    const line = { ...EMPTY_SECTION, kind, protocol: 'UDP/TLS/RTP/SAVPF', receives: receives[kind] > 0, codecs: CODECS[kind], extensions };
+    const codecs = sentCodecs(party.sends, kind).flatMap((name) => CODECS[kind].find((codec) => isNamed(codec, name)) ?? []);
+    if (codecs.length > 0) {
+      const rids = kind === 'video' ? RIDS.slice(0, party.sends.video?.layers.length) : [];
+      const sending = { ...line, sends: true, codecs, stream: party.name };
+      sections.push(
+        rids.length > 1 ? { ...sending, simulcast: { direction: 'send', rids } } : { ...sending, source: sourceOf(party, kind, codecs) },
+      );
+    }
+    for (let count = codecs.length > 0 ? 1 : 0; count < receives[kind]; count++) sections.push(line);
+  }
+  if (party.hasChannels) sections.push(EMPTY_SECTION);
+  return sections.map((section, index) => ({ ...section, mid: String(index) }));
+}
+
+export function answerSections(party: LocalParty, offered: readonly RtcSection[]): RtcSection[] {
+  const sent = new Set<RtcMediaKind>();
+  return offered.map((theirs) => {
+    const { kind, mid, protocol, formats, extensions } = theirs;
+    const line = { ...EMPTY_SECTION, kind, mid, protocol, formats };
+    if (theirs.isRejected) return { ...line, isRejected: true };
+    if (!isRtcMediaKind(kind)) return { ...line, isRejected: kind !== 'application' || !party.hasChannels };
+    const known = theirs.codecs
+      .filter((codec) => CODECS[kind].some(({ name }) => isNamed(codec, name)))
+      .map((codec) => ({ ...codec, feedback: FEEDBACK[kind].filter((each) => codec.feedback.includes(each)) }));
+    // An inactive m-line may have no formats, and may be reused later.
+    if (known.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
+    const receiving = { ...line, receives: theirs.sends, codecs: known, extensions };
+    const codecs = known.filter((codec) => canSend(party.sends, kind, codec));
+    if (!theirs.receives || sent.has(kind) || codecs.length === 0) return receiving;
+    sent.add(kind);
+    const sending = { ...receiving, sends: true, codecs, stream: party.name };
+    const rids = kind === 'video' ? requestedRids(theirs).slice(0, party.sends.video?.layers.length) : [];
+    if (rids.length <= 1) return { ...sending, source: sourceOf(party, kind, codecs) };
+    return { ...sending, simulcast: { direction: 'send', rids, paused: theirs.simulcast?.paused ?? [] } };
+  });
+}
+
+/** Maximum length of a value in a one-byte header extension. */
+export const ID_CHARACTERS_MAX = 16;
+
+const requestedRids = ({ simulcast, extensions }: RtcSection): readonly string[] =>
+  simulcast?.direction === 'recv' && extensions.rid !== 0 ? simulcast.rids.filter(({ length }) => length <= ID_CHARACTERS_MAX) : [];
+
+/** The negotiated parameters for sending one media kind. */
+export interface SendParameters {
+  readonly mid: string;
+  readonly codec: RtcCodec;
+  readonly extensions: ExtensionIds;
+  /** RIDs by layer, null for one that the peer declined or paused. Empty without simulcast. */
+  readonly rids: readonly (string | null)[];
+  readonly rateBpsMax: number | null;
+}
+
+/** The negotiated parameters for receiving on one m-line. */
+export interface ReceiveParameters extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
+  readonly kind: RtcMediaKind;
+}
+
+export interface NegotiatedMedia {
+  readonly sending: Readonly<Record<RtcMediaKind, SendParameters | null>>;
+  readonly receiving: readonly ReceiveParameters[];
+}
+
+export function negotiateMedia({ sends }: LocalParty, ours: readonly RtcSection[], theirs: readonly RtcSection[]): NegotiatedMedia {
+  const sending: Record<RtcMediaKind, SendParameters | null> = { audio: null, video: null };
+  const receiving: ReceiveParameters[] = [];
+  for (const [index, own] of ours.entries()) {
+    const { kind, mid } = own;
+    const other = theirs.find((section) => section.mid === mid && section.kind === kind) ?? theirs[index];
+    if (!isRtcMediaKind(kind) || other?.kind !== kind) continue;
+    const { extensions, source, stream, rateBpsMax } = other;
+    const shared = other.codecs.filter((codec) => own.codecs.some(({ name }) => isNamed(codec, name)));
+    // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
+    if (own.receives && other.sends && shared.length > 0)
+      receiving.push({ kind, mid, codecs: [...shared, ...own.codecs], extensions, source, stream });
+    const codec = shared.find((each) => canSend(sends, kind, each));
+    if (!own.sends || !other.receives || codec === undefined) continue;
+    const rids = (own.simulcast?.rids ?? []).map((rid) => (requestedRids(other).includes(rid) ? rid : null));
+    const flowing = rids.map((rid) => (rid !== null && other.simulcast?.paused?.includes(rid) ? null : rid));
+    sending[kind] = { mid, codec, extensions, rids: rids.some((rid) => rid !== null) ? flowing : [], rateBpsMax };
+  }
+  return { sending, receiving };
+}

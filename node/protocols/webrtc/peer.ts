@@ -1,0 +1,323 @@
+// One peer connection, from its first description to its close. It opens the link, creates and applies offers and
+// answers, times the phases of the join, and starts a media session once the link is secured.
+
+import type { Clock } from '../../base/clock.ts';
+import { networkCause } from '../../base/network-cause.ts';
+import type { Trace, TraceEvent } from '../../base/trace.ts';
+import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
+import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
+import {
+  answerSections,
+  isRtcMediaKind,
+  type LocalParty,
+  type NegotiatedMedia,
+  negotiateMedia,
+  offerSections,
+  RTC_MEDIA_KINDS,
+  sentCodecs,
+} from './negotiation.ts';
+import type { PublishPreferences } from './publisher.ts';
+import type { PeerScheduler } from './scheduler.ts';
+import type { PeerSeries } from './series.ts';
+import { MediaSession } from './media-session.ts';
+import type { PairQuality, Peer, PeerInit } from './types.ts';
+
+const EARLY_CANDIDATES_MAX = 100;
+const PUBLISHERS_MAX = 1_024;
+
+export interface PeerComponents {
+  readonly clock: Clock;
+  readonly links: WebrtcLinks;
+  readonly schedule: PeerScheduler;
+  readonly series: PeerSeries;
+  readonly admitTarget: (hostPort: string) => void;
+  readonly onPair: ((quality: PairQuality) => void) | undefined;
+  readonly onClosed: (peer: Peer) => void;
+  readonly trace?: Trace | undefined;
+}
+
+const state = (text: string): TraceEvent => ({ kind: 'state', protocol: 'webrtc', text });
+
+export class PeerConnection implements Peer, LinkListener {
+  readonly #init: PeerInit;
+  readonly #components: PeerComponents;
+  readonly #party: LocalParty;
+  readonly #preferences: PublishPreferences = { isTalking: true, unwantedLayers: 0 };
+  readonly #publishers = new Map<string, string | null>();
+  #link: WebrtcLink | null = null;
+  #session: MediaSession | null = null;
+  /** Serializes the creation of descriptions. */
+  #describing: Promise<unknown> = Promise.resolve();
+  #sections: readonly RtcSection[] | null = null;
+  #version = 0;
+  #remote: LinkParameters | null = null;
+  #negotiated: NegotiatedMedia | null = null;
+  #hasReducedRtcp = true;
+  /** Remote candidates received before the link exists. */
+  readonly #earlyCandidates: (string | null)[] = [];
+  /** Local candidates, with null after the last. `#signaledCount` is the number sent to the peer, or -1 before their description. */
+  #candidates: (string | null)[] = [];
+  #signaledCount = -1;
+  #onGathered: (() => void) | null = null;
+  #signaledMs: number | null = null;
+  #iceConnectedMs: number | null = null;
+  #isClosed = false;
+
+  constructor(init: PeerInit, components: PeerComponents) {
+    this.#init = init;
+    this.#components = components;
+    const name = init.name.replace(/[^\w-]/g, '-').slice(-58);
+    this.#party = { name, sends: init.sends, ssrc: 0x1_0000 + init.rng.below(0x7ff0_0000), hasChannels: init.channels !== null };
+  }
+
+  offer({ restartsIce } = { restartsIce: false }): Promise<string | null> {
+    return this.#enqueue(async () => {
+      if (restartsIce && this.#link !== null) {
+        this.#forgetCandidates();
+        this.#link.restart();
+      }
+      const link = this.#link ?? (await this.#open(null));
+      this.#sections ??= offerSections(this.#party, this.#init.receives);
+      return link && this.#describe({ ...link.local, setup: 'actpass' }, this.#sections);
+    });
+  }
+
+  applyAnswer(sdp: string): void {
+    const answer = this.#read(sdp, 'answer');
+    if (answer === null) return;
+    if (this.#link === null || this.#sections === null)
+      return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'received an answer without an offer' });
+    this.#apply(this.#link, this.#sections, answer);
+    this.#markSignaled();
+  }
+
+  answer(sdp: string): Promise<string | null> {
+    return this.#enqueue(async () => {
+      const offer = this.#read(sdp, 'offer');
+      if (offer === null) return null;
+      const link = this.#link ?? (await this.#open(offer.transport));
+      if (link === null) return null;
+      if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#forgetCandidates();
+      const sections = answerSections(this.#party, offer.sections);
+      // The DTLS roles never change, whichever side offers later.
+      const ownSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
+      this.#sections = sections;
+      this.#apply(link, sections, offer);
+      const text = await this.#describe(link.local.setup === 'actpass' ? { ...link.local, setup: ownSetup } : link.local, sections);
+      this.#markSignaled();
+      return text;
+    });
+  }
+
+  applyIceCredentials(ufrag: string, password: string): void {
+    if (this.#remote === null) return;
+    this.#remote = { ...this.#remote, ufrag, password };
+    this.#link?.setRemote(this.#remote);
+  }
+
+  addCandidate(line: string | null): void {
+    if (this.#link !== null) this.#link.addCandidate(line);
+    else if (this.#earlyCandidates.length < EARLY_CANDIDATES_MAX) this.#earlyCandidates.push(line);
+  }
+
+  setPublisher(mid: string, publisher: string | null): void {
+    const before = this.#publishers.get(mid);
+    if (before === publisher || (before === undefined && this.#publishers.size >= PUBLISHERS_MAX)) return;
+    if (before !== undefined || publisher === null)
+      this.#session?.subscriber.vacate(mid, this.#components.clock.nowMs(), publisher !== null);
+    this.#publishers.set(mid, publisher);
+  }
+
+  setTalking(isTalking: boolean): void {
+    this.#preferences.isTalking = isTalking;
+  }
+
+  setLayerWanted(layer: number, isWanted: boolean): void {
+    if (isWanted) this.#preferences.unwantedLayers &= ~(1 << layer);
+    else this.#preferences.unwantedLayers |= 1 << layer;
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#components.trace?.(state('peer connection closed'));
+    this.#session?.close(this.#components.clock.nowMs());
+    this.#link?.close();
+    this.#session = null;
+    this.#link = null;
+    this.#onGathered?.();
+    this.#components.onClosed(this);
+  }
+
+  #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
+    const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
+    // The result is dropped, because it would otherwise be retained for the life of the connection.
+    this.#describing = text.then(() => {});
+    return text;
+  }
+
+  async #open(offered: LinkParameters | null): Promise<WebrtcLink | null> {
+    const { toward, iceServers, isRelayOnly, ports, channels, timeoutMs, impairedLink } = this.#init;
+    const { links, admitTarget } = this.#components;
+    try {
+      const link = await links.open({
+        offered,
+        toward,
+        iceServers,
+        isRelayOnly,
+        ports,
+        channels,
+        timeoutMs,
+        impairedLink,
+        admitTarget,
+        listener: this,
+      });
+      if (this.#isClosed) link.close();
+      else this.#link = link;
+    } catch (error) {
+      if (!(error instanceof Error)) throw error;
+      this.failed({ ...networkCause(error), detail: error.message });
+    }
+    for (const line of this.#earlyCandidates.splice(0)) this.#link?.addCandidate(line);
+    return this.#link;
+  }
+
+  #read(sdp: string, what: 'offer' | 'answer'): RtcDescription | null {
+    if (this.#isClosed) return null;
+    const read = readRtcDescription(sdp);
+    if (!('cause' in read)) return read;
+    this.failed({ side: 'target', cause: read.cause, detail: `the ${what}: ${read.detail}` });
+    return null;
+  }
+
+  #apply(link: WebrtcLink, ours: readonly RtcSection[], theirs: RtcDescription): void {
+    const negotiated = negotiateMedia(this.#party, ours, theirs.sections);
+    if (this.#negotiated === null) this.#checkNegotiated(negotiated, ours, theirs.sections);
+    if (this.#isClosed) return;
+    this.#negotiated = negotiated;
+    this.#hasReducedRtcp = theirs.hasReducedRtcp;
+    this.#remote = { ...theirs.transport, setup: this.#remote?.setup ?? theirs.transport.setup };
+    this.#session?.setNegotiated(negotiated, theirs.hasReducedRtcp, this.#components.clock.nowMs());
+    this.#components.trace?.(state(`remote description applied, ICE candidates in it: ${theirs.candidates.length}`));
+    link.setRemote(this.#remote);
+    for (const line of theirs.candidates) link.addCandidate(line);
+    if (theirs.hasAllCandidates) link.addCandidate(null);
+  }
+
+  /** Reports any planned media that will not flow, so that missing load is never silent. */
+  #checkNegotiated({ sending, receiving }: NegotiatedMedia, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
+    const { sends } = this.#party;
+    const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
+    const declined = RTC_MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
+    const unknown = theirs.filter((section, index) => isRtcMediaKind(section.kind) && section.sends && ours[index]?.isRejected);
+    const problems = [
+      ...declined.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
+      ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
+    ];
+    const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
+    if (isIdle && problems.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: problems.join('; ') });
+    else for (const problem of problems) this.#init.onProblem('sdp-refused', problem);
+    if (sending.video?.rids.length === 0 && (sends.video?.layers.length ?? 0) > 1)
+      this.#init.onProblem('sdp-refused', 'the server does not accept simulcast, so only the largest layer is sent');
+  }
+
+  async #describe(transport: LinkParameters, sections: readonly RtcSection[]): Promise<string | null> {
+    const { clock } = this.#components;
+    const isTrickling = this.#init.onCandidate !== undefined;
+    if (!isTrickling && !this.#isClosed && !this.#candidates.includes(null))
+      await new Promise<void>((resolve) => {
+        this.#onGathered = resolve;
+      });
+    if (this.#isClosed) return null;
+    const known = isTrickling ? this.#candidates.slice(0, Math.max(0, this.#signaledCount)) : this.#candidates;
+    if (isTrickling) clock.at(clock.nowMs(), () => this.#trickle());
+    const candidates = known.filter((line) => line !== null);
+    const description = { transport, sections, candidates, hasAllCandidates: known.includes(null), hasReducedRtcp: this.#hasReducedRtcp };
+    return writeRtcDescription(description, this.#party.ssrc, ++this.#version);
+  }
+
+  #trickle(): void {
+    const mid = this.#sections?.find(({ isRejected }) => !isRejected)?.mid ?? '0';
+    this.#signaledCount = Math.max(0, this.#signaledCount);
+    while (!this.#isClosed && this.#signaledCount < this.#candidates.length)
+      this.#init.onCandidate?.(this.#candidates[this.#signaledCount++] ?? null, mid);
+  }
+
+  #forgetCandidates(): void {
+    this.#candidates = [];
+    this.#signaledCount = -1;
+  }
+
+  /** Returns when the first offer/answer exchange completed, and records the signaling time once. */
+  #markSignaled(): number {
+    if (this.#signaledMs !== null) return this.#signaledMs;
+    this.#signaledMs = this.#components.clock.nowMs();
+    if (!this.#isClosed) this.#components.series.signalingMs.record(this.#signaledMs - this.#init.dueMs);
+    return this.#signaledMs;
+  }
+
+  candidate(line: string | null): void {
+    this.#components.trace?.(state(line === null ? 'ICE gathering complete' : `local ICE ${line}`));
+    this.#candidates.push(line);
+    if (this.#signaledCount >= 0) this.#trickle();
+    if (line === null) this.#onGathered?.();
+  }
+
+  reached(atMs: number, kind: string): void {
+    const { series } = this.#components;
+    this.#components.trace?.(state(`ICE connected through a ${kind} candidate`));
+    series.countPath(kind);
+    if (this.#iceConnectedMs === null) series.iceMs.record(Math.max(0, atMs - this.#markSignaled()));
+    this.#iceConnectedMs ??= atMs;
+  }
+
+  secured(atMs: number): void {
+    const { clock, links, schedule, series, onPair } = this.#components;
+    const peer = this.#init;
+    const link = this.#link;
+    if (link === null || this.#negotiated === null) return;
+    this.#components.trace?.(state('DTLS handshake complete'));
+    series.dtlsMs.record(Math.max(0, atMs - (this.#iceConnectedMs ?? atMs)));
+    series.joinMs.record(Math.max(0, atMs - peer.dueMs));
+    this.#session = new MediaSession(
+      {
+        party: this.#party,
+        preferences: this.#preferences,
+        publishers: this.#publishers,
+        rng: peer.rng,
+        out: links.out,
+        peer,
+        link,
+        clock,
+        schedule,
+        series,
+        onPair,
+      },
+      atMs,
+    );
+    this.#session.setNegotiated(this.#negotiated, this.#hasReducedRtcp, atMs);
+    peer.onConnected();
+  }
+
+  rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    this.#session?.onRtp(bytes, start, end, atMs);
+  }
+
+  rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void {
+    this.#session?.onRtcp(bytes.subarray(start, end), atMs);
+  }
+
+  rejected(kind: string): void {
+    this.#components.series.reject(kind);
+  }
+
+  channel(channel: DataChannel): void {
+    this.#init.onChannel?.(channel);
+  }
+
+  failed(failure: LinkFailure): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#init.onFailed(failure);
+  }
+}

@@ -1,0 +1,76 @@
+// Creates a group's peer connections on top of what all groups of a worker share: one network, its links and one
+// scheduler. The first group creates these and the last one closes them. They are keyed by the worker's clock, because
+// tests run several workers in one process.
+
+import type { Clock } from '../../base/clock.ts';
+import type { GroupContext } from '../../api/endpoint.ts';
+import { createUdpNetwork } from '../media/udp/network.ts';
+import { createLinks } from './link/links.ts';
+import { type PeerComponents, PeerConnection } from './peer.ts';
+import { PeerScheduler } from './scheduler.ts';
+import { createPeerSeries } from './series.ts';
+import type { PairQuality, Peer, Peers } from './types.ts';
+
+export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'recorder' | 'health' | 'admitTarget' | 'trace'> {
+  readonly onPair?: (quality: PairQuality) => void;
+}
+
+/** Send errors that are the generator's fault. Others, such as a candidate without a route, are normal. */
+const OVERFLOWS = ['EAGAIN', 'ENOBUFS'];
+
+function createShared(clock: Clock) {
+  const network = createUdpNetwork({ nowMs: clock.nowMs });
+  const links = createLinks({ clock, network });
+  const schedule = new PeerScheduler(clock.nowMs(), network.wake);
+  const removeTask = network.addTask((nowMs) => schedule.advance(nowMs));
+  let reported = { drops: 0, unsent: 0 };
+  return {
+    links,
+    schedule,
+    users: 0,
+    reportHealth(health: PeersInit['health']): void {
+      const { receiveDrops: drops, sendFailures } = network.counters();
+      const unsent = OVERFLOWS.reduce((sum, code) => sum + (sendFailures.get(code) ?? 0), 0);
+      for (const taint of [schedule.takeTaint(), links.takeTaint?.()]) if (taint) health.taint(taint);
+      if (unsent > reported.unsent) health.taint('media could not be sent');
+      if (drops > reported.drops) health.socketDrops(drops - reported.drops);
+      reported = { drops, unsent };
+    },
+    close(): void {
+      removeTask();
+      links.close();
+      network.close();
+    },
+  };
+}
+
+const sharedBy = new WeakMap<Clock, ReturnType<typeof createShared>>();
+
+export function openPeers({ clock, recorder, health, admitTarget, onPair, trace }: PeersInit): Peers {
+  const shared = sharedBy.get(clock) ?? createShared(clock);
+  sharedBy.set(clock, shared);
+  shared.users++;
+  const { links, schedule } = shared;
+  const series = createPeerSeries(recorder);
+  const peers = new Set<Peer>();
+  const components: PeerComponents = { clock, links, schedule, series, admitTarget, onPair, trace, onClosed: (peer) => peers.delete(peer) };
+  return {
+    fallback: links.fallback,
+    open(init) {
+      const peer = new PeerConnection(init, components);
+      peers.add(peer);
+      return peer;
+    },
+    flush() {
+      series.flush();
+      shared.reportHealth(health);
+    },
+    close() {
+      for (const peer of peers) peer.close();
+      series.flush();
+      if (--shared.users > 0) return;
+      sharedBy.delete(clock);
+      shared.close();
+    },
+  };
+}

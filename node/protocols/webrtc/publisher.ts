@@ -1,0 +1,196 @@
+// The sending side of a peer connection, including its reaction to the peer's feedback. Frames are scheduled at
+// absolute times, so they never drift. The bitrate that link and server allow goes to audio first, and then to the
+// video layers from the smallest up.
+
+import type { Rng } from '../../base/rng.ts';
+import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
+import type { FeedbackListener } from '../media/codec/rtcp-feedback.ts';
+import { VideoEncoding } from './video-encoding.ts';
+import { GccEstimator } from './bandwidth-estimator.ts';
+import type { WebrtcLink } from './link/types.ts';
+import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
+import { type LocalParty, type NegotiatedMedia, videoSource } from './negotiation.ts';
+import { LocalSource, RtpSender } from './rtp-sender.ts';
+import { onGrid, type PeerScheduler } from './scheduler.ts';
+import type { PeerSeries } from './series.ts';
+import type { PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
+
+const NEVER = Number.POSITIVE_INFINITY;
+/** An upper layer pauses if it would get less than this fraction of its bitrate. The lowest layer always gets the minimum. */
+const LAYER_FRACTION_MIN = 0.4;
+const VIDEO_BPS_MIN = 30_000;
+
+/** Sending preferences of the participant and its server, which may be set before anything is sent. */
+export interface PublishPreferences {
+  isTalking: boolean;
+  /** A bit mask, one bit per layer. */
+  unwantedLayers: number;
+}
+
+export interface MediaPublisherInit {
+  readonly party: LocalParty;
+  readonly preferences: Readonly<PublishPreferences>;
+  readonly rng: Rng;
+  readonly link: WebrtcLink;
+  readonly out: Uint8Array;
+  readonly schedule: PeerScheduler;
+  readonly series: PeerSeries;
+}
+
+export class MediaPublisher implements FeedbackListener {
+  readonly #init: MediaPublisherInit;
+  readonly #profile: PublishProfile;
+  readonly #sender: RtpSender;
+  readonly #estimate: GccEstimator | null;
+  readonly #microphone: Microphone | null;
+  readonly #encodings: readonly VideoEncoding[];
+  readonly #sources: readonly LocalSource[];
+  #audioDueMs = NEVER;
+  /** Not yet rounded to the scheduler's grid. */
+  #videoDueMs = NEVER;
+  #isBursting = false;
+  #unwantedLayers = 0;
+  /** Limits from REMB and from the description. */
+  #limitBps = NEVER;
+  #videoBpsMax = NEVER;
+  #hasArrivals = false;
+  #reportMs: number;
+
+  constructor(init: MediaPublisherInit, nowMs: number) {
+    const { party, rng, series } = init;
+    const { audio, video } = party.sends;
+    this.#init = init;
+    this.#profile = party.sends;
+    this.#reportMs = nowMs;
+    this.#estimate = video && new GccEstimator(video.layers.reduce((sum, { rateBps }) => sum + rateBps, audio?.rateBps ?? 0));
+    const sender = new RtpSender(init.link, init.out, this.#estimate);
+    this.#sender = sender;
+    this.#microphone = audio && new Microphone(audio, new LocalSource(party.ssrc, series.audio, 48_000, rng.uint32()), sender);
+    const sourceOf = (ssrc: number): LocalSource => new LocalSource(ssrc, series.video, 90_000, rng.uint32());
+    this.#encodings =
+      video?.layers.map((layer, index) => {
+        const { ssrc, repairSsrc } = videoSource(party, index);
+        return new VideoEncoding(video, layer, sourceOf(ssrc), sourceOf(repairSsrc), sender);
+      }) ?? [];
+    this.#sources = [this.#microphone, ...this.#encodings].flatMap((sender) => sender?.source ?? []);
+  }
+
+  setSending({ audio, video }: NegotiatedMedia['sending'], nowMs: number): void {
+    const startMs = onGrid(nowMs + this.#init.rng.below(AUDIO_FRAME_MS));
+    const dueMs = (beforeMs: number): number => (beforeMs === NEVER ? startMs : beforeMs);
+    this.#audioDueMs = audio === null ? NEVER : dueMs(this.#audioDueMs);
+    this.#videoDueMs = video === null ? NEVER : dueMs(this.#videoDueMs);
+    this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
+    this.#microphone?.setSending(audio);
+    const layers = this.#profile.video?.layers ?? [];
+    // A peer without simulcast gets only the largest layer.
+    const isSingle = video?.rids.length === 0;
+    for (const [index, encoding] of this.#encodings.entries()) {
+      const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
+      if (rid !== null && !encoding.isNegotiated) this.#estimate?.probe();
+      encoding.setSending(rid === null ? null : video, layers.at(isSingle ? -1 : index) as VideoLayer, rid ?? '');
+    }
+  }
+
+  get isSending(): boolean {
+    return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#wantedBps(index) > 0);
+  }
+
+  /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
+  setNow(nowMs: number): void {
+    this.#sender.nowMs = nowMs;
+  }
+
+  /** Sends what is due, and returns the next due time. */
+  sendDue(nowMs: number): number {
+    this.setNow(nowMs);
+    for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
+      if (this.#admit(nowMs - this.#audioDueMs)) this.#microphone?.capture(this.#audioDueMs, this.#init.preferences.isTalking);
+    for (; onGrid(this.#videoDueMs) <= nowMs; this.#videoDueMs += 1000 / (this.#profile.video?.framesPerSecond ?? 1))
+      if (this.#admit(nowMs - onGrid(this.#videoDueMs))) this.#capture(onGrid(this.#videoDueMs));
+    if (this.#isBursting) {
+      this.#isBursting = false;
+      for (const encoding of this.#encodings) if (encoding.burst()) this.#isBursting = true;
+    }
+    return Math.min(this.#audioDueMs, onGrid(this.#isBursting ? nowMs + 1 : this.#videoDueMs));
+  }
+
+  #admit(lateMs: number): boolean {
+    this.#init.series.sendLatenessMs.record(lateMs);
+    return this.#init.schedule.admit(lateMs);
+  }
+
+  #videoBps(): number {
+    const audioBps = this.#audioDueMs === NEVER ? 0 : (this.#profile.audio?.rateBps ?? 0);
+    return Math.max(VIDEO_BPS_MIN, Math.min(this.#videoBpsMax, Math.min(this.#limitBps, this.#estimate?.rateBps ?? NEVER) - audioBps));
+  }
+
+  #wantedBps(index: number): number {
+    const { isNegotiated, layer } = this.#encodings[index] as VideoEncoding;
+    return isNegotiated && ((this.#init.preferences.unwantedLayers >> index) & 1) === 0 ? layer.rateBps : 0;
+  }
+
+  #capture(dueMs: number): void {
+    const { unwantedLayers } = this.#init.preferences;
+    if ((this.#unwantedLayers & ~unwantedLayers) !== 0) this.#estimate?.probe();
+    this.#unwantedLayers = unwantedLayers;
+    const allBps = this.#profile.video?.isAdaptive ? this.#videoBps() : NEVER;
+    let usedBps = 0;
+    for (let index = 0; index < this.#encodings.length; index++) {
+      const wantedBps = this.#wantedBps(index);
+      const leftBps = allBps - usedBps;
+      const rateBps = usedBps > 0 && leftBps < wantedBps * LAYER_FRACTION_MIN ? 0 : Math.min(wantedBps, leftBps);
+      this.#encodings[index]?.capture(dueMs, rateBps);
+      usedBps += rateBps;
+    }
+    this.#isBursting = true;
+  }
+
+  endInterval(): void {
+    const wantedBps = this.#encodings.reduce((sum, _, index) => sum + this.#wantedBps(index), 0);
+    if (wantedBps > 0) this.#init.series.grantedRatio.record(Math.min(1, this.#videoBps() / wantedBps));
+  }
+
+  reports(kind: RtcMediaKind, nowMs: number): SenderReport[] {
+    return this.#sources
+      .filter(({ packets, series }) => packets > 0 && series === this.#init.series[kind])
+      .map((source) => source.report(nowMs));
+  }
+
+  /** Returns false if the block is not about a local stream. */
+  onReportBlock({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
+    const source = this.#sources.find((each) => each.ssrc === ssrc);
+    if (source === undefined) return false;
+    source.isKnown = true;
+    source.series.sentLossShare.record(fractionLost / 256);
+    if (!this.#hasArrivals && source === this.#encodings.find((_, index) => this.#wantedBps(index) > 0)?.source) {
+      this.#estimate?.onLossReport(fractionLost / 256, atMs - this.#reportMs);
+      this.#reportMs = atMs;
+    }
+    return true;
+  }
+
+  nack(ssrc: number, sequence: number): void {
+    this.#init.series.nacks.peer.add(1);
+    this.#encodingOf(ssrc)?.resend(sequence);
+  }
+
+  keyRequest(ssrc: number): void {
+    this.#init.series.keyRequests.peer.add(1);
+    this.#encodingOf(ssrc)?.requestKeyFrame();
+  }
+
+  /** 0 removes the limit. */
+  rateLimit(rateBps: number): void {
+    this.#limitBps = rateBps || NEVER;
+  }
+
+  arrival(sequence: number, atMs: number): void {
+    this.#hasArrivals = true;
+    this.#sender.onArrivalFeedback(sequence, atMs);
+  }
+
+  #encodingOf(ssrc: number): VideoEncoding | undefined {
+    return this.#encodings.find(({ source }) => source.ssrc === ssrc);
+  }
+}

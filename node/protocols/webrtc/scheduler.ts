@@ -1,0 +1,80 @@
+// Schedules the peer connections of a worker. Each has a single timer wheel entry, so its packets leave together. The
+// scheduler also tracks whether the generator kept up. It does no I/O, and time is passed in.
+
+import { LATENESS_P95_MS_MAX } from '../media/engine/engine.ts';
+import { SKIP_MS } from '../media/pacer.ts';
+import { LatenessMeter } from '../media/series-counts.ts';
+import { IndexedTimerWheel } from '../media/engine/wheel.ts';
+
+/** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
+const GRID_MS = 5;
+const HORIZON_MS = 50;
+
+export const onGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
+
+export interface ScheduledPeer {
+  /** Does the due work and schedules the next run. */
+  runDue(nowMs: number): void;
+}
+
+export class PeerScheduler {
+  readonly #wheel: IndexedTimerWheel;
+  readonly #wake: () => void;
+  readonly #members: (ScheduledPeer | undefined)[] = [];
+  readonly #free: number[] = [];
+  readonly #lateness = new LatenessMeter();
+  #hasSkipped = false;
+  #nowMs: number;
+  /** The time that `advance` last returned. */
+  #quietUntilMs = Number.POSITIVE_INFINITY;
+
+  /** `wake` requests an `advance` earlier than the time it returned. */
+  constructor(nowMs: number, wake: () => void) {
+    this.#wheel = new IndexedTimerWheel(nowMs);
+    this.#nowMs = nowMs;
+    this.#wake = wake;
+  }
+
+  join(member: ScheduledPeer): number {
+    const id = this.#free.pop() ?? this.#members.length;
+    this.#members[id] = member;
+    return id;
+  }
+
+  leave(id: number): void {
+    this.#wheel.remove(id);
+    this.#members[id] = undefined;
+    this.#free.push(id);
+  }
+
+  setDue(id: number, dueMs: number): void {
+    this.#wheel.insert(id, dueMs);
+    if (dueMs < this.#quietUntilMs) this.#wake();
+  }
+
+  /** Returns the time at which it must be called again. */
+  advance(nowMs: number): number {
+    this.#nowMs = nowMs;
+    this.#quietUntilMs = Number.NEGATIVE_INFINITY;
+    this.#wheel.advance(nowMs, this.#fire);
+    this.#quietUntilMs = this.#wheel.quietUntilMs(HORIZON_MS);
+    return this.#quietUntilMs;
+  }
+
+  readonly #fire = (id: number): void => this.#members[id]?.runDue(this.#nowMs);
+
+  /** Records a frame's lateness, and returns whether it should still be sent. */
+  admit(lateMs: number): boolean {
+    this.#lateness.add(lateMs);
+    this.#hasSkipped ||= lateMs > SKIP_MS;
+    return lateMs <= SKIP_MS;
+  }
+
+  /** Returns the reason that the generator tainted the measurements since the last call, or null. */
+  takeTaint(): string | null {
+    const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
+    const hasSkipped = this.#hasSkipped;
+    this.#hasSkipped = false;
+    return hasSkipped ? `media skipped: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
+  }
+}

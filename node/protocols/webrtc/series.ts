@@ -1,0 +1,63 @@
+// Resolves the series of metrics.ts once per group. Per-packet counts accumulate in plain numbers until `flush`.
+
+import type { Recorder } from '../../stats/stats-types.ts';
+import type { RtcMediaKind } from './types.ts';
+
+const COUNTED = ['packets_sent', 'bytes_sent', 'packets_received', 'bytes_received'] as const;
+
+function createKindSeries(recorder: Recorder, media: RtcMediaKind) {
+  const tags = { media };
+  return {
+    counts: { packets_sent: 0, bytes_sent: 0, packets_received: 0, bytes_received: 0 },
+    firstPacketMs: recorder.trend('webrtc_first_packet', tags),
+    lost: recorder.rate('webrtc_lost', tags),
+    unrepaired: recorder.rate('webrtc_unrepaired', tags),
+    sentLossShare: recorder.trend('webrtc_sent_loss', tags),
+    jitterMs: recorder.trend('webrtc_jitter', tags),
+    rateBps: recorder.trend('webrtc_bitrate', tags),
+    score: recorder.trend(media === 'audio' ? 'webrtc_mos' : 'webrtc_video_score'),
+  };
+}
+
+export function createPeerSeries(recorder: Recorder) {
+  const kinds = { audio: createKindSeries(recorder, 'audio'), video: createKindSeries(recorder, 'video') };
+  const bySide = (metric: string) => ({ us: recorder.counter(metric, { by: 'us' }), peer: recorder.counter(metric, { by: 'peer' }) });
+  const rejected = new Map<string, number>();
+  return {
+    ...kinds,
+    joinMs: recorder.trend('webrtc_join'),
+    signalingMs: recorder.trend('webrtc_signalling'),
+    iceMs: recorder.trend('webrtc_ice'),
+    dtlsMs: recorder.trend('webrtc_dtls'),
+    firstKeyFrameMs: recorder.trend('webrtc_first_key_frame'),
+    frozen: recorder.rate('webrtc_frozen'),
+    freezeMs: recorder.trend('webrtc_freeze_duration'),
+    frameRate: recorder.trend('webrtc_frame_rate'),
+    frameHeight: recorder.trend('webrtc_frame_height'),
+    roundTripMs: recorder.trend('webrtc_rtt'),
+    grantedRatio: recorder.trend('webrtc_bandwidth_granted'),
+    sendLatenessMs: recorder.trend('webrtc_send_lateness'),
+    nacks: bySide('webrtc_nacks'),
+    keyRequests: bySide('webrtc_key_requests'),
+    countPath: (kind: string): void => recorder.counter('webrtc_paths', { kind }).add(1),
+    reject: (kind: string): void => void rejected.set(kind, (rejected.get(kind) ?? 0) + 1),
+    flush(): void {
+      for (const [media, { counts }] of Object.entries(kinds))
+        for (const name of COUNTED) {
+          if (counts[name] > 0) recorder.counter(`webrtc_${name}`, { media }).add(counts[name]);
+          counts[name] = 0;
+        }
+      for (const [kind, count] of rejected) recorder.counter('webrtc_rejected', { kind }).add(count);
+      rejected.clear();
+    },
+  };
+}
+
+export type PeerSeries = ReturnType<typeof createPeerSeries>;
+export type PeerKindSeries = ReturnType<typeof createKindSeries>;
+
+/** Adds `some` true samples out of `all` to a rate. */
+export function addRatio(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
+  if (some > 0) rate.add(true, some);
+  if (all > some) rate.add(false, all - some);
+}

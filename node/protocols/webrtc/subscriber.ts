@@ -1,0 +1,221 @@
+// The receiving side of a peer connection. It assigns packets to tracks (RFC 8843, 9.2: by signaled SSRC, by MID, then
+// by payload type), adds and removes tracks, and checks that the expected media arrives.
+
+import { read32 } from '../../base/binary/big-endian.ts';
+import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
+import { rtpPayloadEnd, rtpPayloadStart } from '../media/codec/rtp.ts';
+import { extensionText } from '../media/codec/rtp-extensions.ts';
+import { CongestionFeedback } from './congestion-feedback.ts';
+import type { ReceiveParameters } from './negotiation.ts';
+import type { RtcpSender } from './rtcp-sender.ts';
+import type { PeerSeries } from './series.ts';
+import { RemoteTrack, type TrackNetworkState } from './track.ts';
+import type { PairQuality, PeerInit, RtcMediaKind } from './types.ts';
+
+/** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
+const SSRC_HOLD_MS = 500;
+/**
+ * Silence on all tracks for this long means that the server has stopped. A single track may pause, because servers
+ * pause off-screen participants.
+ */
+const STOPPED_MS = 5_000;
+/** A participant that leaves before the timeout still reports missing media if it has waited this long. */
+const EARLY_LEAVE_WAIT_MS = 3_000;
+const SSRCS_MAX = 1_024;
+/** Packets that arrive this soon after their SSRC ended do not start a new stream (RFC 3550, 6.2.1). */
+const STRAGGLE_MS = 1_000;
+/** The SSRC and payload type of mediasoup's bandwidth probes. */
+const PROBE = { ssrc: 1_234, type: 127 };
+
+export interface MediaSubscriberInit {
+  readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onProblem'>;
+  /** Publisher names by MID, as passed to `Peer.setPublisher`. */
+  readonly publishers: ReadonlyMap<string, string | null>;
+  readonly rtcp: RtcpSender;
+  readonly series: PeerSeries;
+  readonly path: TrackNetworkState;
+  readonly onPair: ((quality: PairQuality) => void) | undefined;
+}
+
+export class MediaSubscriber {
+  readonly #init: MediaSubscriberInit;
+  readonly #congestion: CongestionFeedback;
+  #tracks: RemoteTrack[] = [];
+  readonly #bySsrc = new Map<number, RemoteTrack>();
+  /** End times, by SSRC. */
+  readonly #endedMs = new Map<number, number>();
+  #hasMedia = false;
+  #hasStopped = false;
+
+  constructor(init: MediaSubscriberInit) {
+    this.#init = init;
+    this.#congestion = new CongestionFeedback(init.rtcp);
+  }
+
+  setLines(lines: readonly ReceiveParameters[], nowMs: number): void {
+    const before = new Set(this.#tracks);
+    this.#tracks = lines.map((line) => {
+      const kept = this.#tracks.find(
+        ({ line: { mid, kind, source } }) => mid === line.mid && kind === line.kind && source?.ssrc === line.source?.ssrc,
+      );
+      if (kept === undefined || !before.delete(kept)) return new RemoteTrack(line, this.#init.series, this.#init.path, nowMs);
+      kept.line = line;
+      return kept;
+    });
+    for (const track of before) {
+      const { ssrc } = track;
+      if (ssrc !== null && !lines.some(({ source }) => source?.ssrc === ssrc >>> 0)) this.#noteEnd(ssrc, nowMs);
+      this.#retire(track);
+    }
+    this.#congestion.setLines(lines);
+  }
+
+  /** The m-line's publisher has left, so later packets belong to another one. */
+  vacate(mid: string, nowMs: number, isExpected: boolean): void {
+    this.#tracks = this.#tracks.map((track) => {
+      if (track.line.mid !== mid) return track;
+      this.#retire(track);
+      const next = new RemoteTrack(track.line, this.#init.series, this.#init.path, nowMs);
+      next.isStartUnchecked = isExpected;
+      return next;
+    });
+  }
+
+  /** The track's last interval ends at its last packet, not when its end was signaled. */
+  #retire(track: RemoteTrack): void {
+    this.#endInterval(track, track.lastMs, true);
+    for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
+  }
+
+  #noteEnd(ssrc: number, nowMs: number): void {
+    for (const [each, endedMs] of this.#endedMs)
+      if (nowMs - endedMs >= STRAGGLE_MS || this.#endedMs.size >= SSRCS_MAX) this.#endedMs.delete(each);
+    this.#endedMs.set(ssrc, nowMs);
+  }
+
+  /** Returns true if `requestRepairs` has work to do. */
+  onPacket(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
+    const { series, peer } = this.#init;
+    const from = rtpPayloadStart(bytes, start, end);
+    const to = from < 0 ? from : rtpPayloadEnd(bytes, start, from, end);
+    if (to < 0) {
+      series.reject('malformed');
+      return false;
+    }
+    this.#congestion.onPacket(bytes, start, from, end, atMs);
+    const track = this.#bySsrc.get(read32(bytes, start + 8)) ?? (from < to ? this.#learn(bytes, start, from, atMs) : undefined);
+    if (track === undefined) return false;
+    const { expected } = track.nackTracker;
+    track.onPacket(bytes, start, from, to, atMs);
+    if (track.nackTracker.expected > expected + 1) this.#congestion.missed(track.nackTracker.expected - expected - 1);
+    if (!this.#hasMedia && track.ssrc !== null) {
+      this.#hasMedia = true;
+      peer.onMedia?.();
+    }
+    return track.needsRepair;
+  }
+
+  #learn(bytes: Uint8Array, start: number, payloadAt: number, atMs: number): RemoteTrack | undefined {
+    const ssrc = read32(bytes, start + 8);
+    const type = (bytes[start + 1] as number) & 0x7f;
+    if (ssrc === PROBE.ssrc && type === PROBE.type) return undefined;
+    if (atMs - (this.#endedMs.get(ssrc) ?? Number.NEGATIVE_INFINITY) < STRAGGLE_MS) return undefined;
+    const fitting = this.#tracks.filter((each) => each.codecOf(type) !== undefined);
+    const mid = extensionText(bytes, start, payloadAt, fitting[0]?.line.extensions.mid ?? 0);
+    const track =
+      fitting.find(({ line: { source } }) => source?.ssrc === ssrc >>> 0 || source?.repairSsrc === ssrc >>> 0) ??
+      fitting.find(({ line }) => line.mid === mid) ??
+      (fitting.length === 1 ? fitting[0] : fitting.find((each) => each.ssrc === null && each.line.source === null));
+    const isRepair = track?.codecOf(type)?.repairType === type;
+    if (
+      track === undefined ||
+      this.#init.publishers.get(track.line.mid) === null ||
+      (!isRepair && ssrc !== track.ssrc && ssrc >>> 0 !== track.line.source?.ssrc && atMs - track.lastMs < SSRC_HOLD_MS)
+    ) {
+      this.#init.series.reject('no-stream');
+      return undefined;
+    }
+    if (!isRepair && track.ssrc !== null) this.#bySsrc.delete(track.ssrc);
+    if (this.#bySsrc.size >= SSRCS_MAX) this.#bySsrc.clear();
+    this.#bySsrc.set(ssrc, track);
+    return track;
+  }
+
+  onSenderReport(report: SenderReport, atMs: number): void {
+    this.#trackOf(report.ssrc)?.rtcp.onSenderReport(report, atMs);
+  }
+
+  onBye(ssrc: number, atMs: number): void {
+    const track = this.#trackOf(ssrc);
+    if (track === undefined) return;
+    this.#noteEnd(ssrc | 0, atMs);
+    this.vacate(track.line.mid, atMs, false);
+  }
+
+  #trackOf(ssrc: number): RemoteTrack | undefined {
+    const track = this.#bySsrc.get(ssrc | 0);
+    return track?.ssrc === (ssrc | 0) ? track : undefined;
+  }
+
+  /** Sends NACKs and keyframe requests. Returns true if anything is still missing. */
+  requestRepairs(nowMs: number): boolean {
+    const needingRepair = this.#tracks.filter(({ needsRepair }) => needsRepair);
+    for (const track of needingRepair) track.requestRepairs(this.#init.rtcp, nowMs);
+    return needingRepair.some(({ needsRepair }) => needsRepair);
+  }
+
+  sendCongestionFeedback(nowMs: number): void {
+    this.#congestion.sendFeedback(nowMs, this.#videoSsrcs);
+  }
+
+  readonly #videoSsrcs = (): number[] => this.#tracks.flatMap(({ playback, ssrc }) => (playback === null || ssrc === null ? [] : [ssrc]));
+
+  blocks(kind: RtcMediaKind, nowMs: number): ReportBlock[] {
+    return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
+  }
+
+  /** Reports tracks that did not start in time, and that all media has stopped, once each. */
+  checkMedia(nowMs: number, isEnd: boolean): void {
+    const { peer, publishers } = this.#init;
+    for (const track of this.#tracks) {
+      const waitedMs = nowMs - track.sinceMs;
+      if (!track.isStartUnchecked || waitedMs < (isEnd ? Math.min(EARLY_LEAVE_WAIT_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
+      track.isStartUnchecked = false;
+      const { kind, mid, source } = track.line;
+      const what = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
+      // An m-line with no named publisher may be an unused slot.
+      const isPromised = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
+      if (track.ssrc === null && isPromised) peer.onProblem('no-media', `connected, but no ${what}`);
+      if (track.ssrc !== null && track.playback?.hasShownFrame === false)
+        peer.onProblem('no-key-frame', `packets arrived, but no complete keyframe in the ${what}`);
+    }
+    const hadStopped = this.#hasStopped;
+    this.#hasStopped = this.#isStopped(nowMs);
+    if (this.#hasStopped && !hadStopped)
+      peer.onProblem('media-stopped', `no media for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
+  }
+
+  #isStopped(nowMs: number): boolean {
+    const lastMs = this.#tracks.reduce((latest, track) => Math.max(latest, track.lastMs), Number.NEGATIVE_INFINITY);
+    return Number.isFinite(lastMs) && nowMs - lastMs > STOPPED_MS;
+  }
+
+  endInterval(nowMs: number, isEnd: boolean): void {
+    const isOutage = this.#isStopped(nowMs);
+    for (const track of this.#tracks) this.#endInterval(track, nowMs, isEnd, isOutage);
+  }
+
+  #endInterval(track: RemoteTrack, nowMs: number, isEnd: boolean, isOutage = false): void {
+    const { series, peer, onPair } = this.#init;
+    const { kind } = track.line;
+    const score = track.endInterval(nowMs, isEnd, isOutage);
+    if (score === null) return;
+    series[kind].score.record(score);
+    peer.onScore?.(kind, score);
+    onPair?.({ publisher: this.#publisherOf(track), subscriber: peer.name, kind, score });
+  }
+
+  #publisherOf({ line }: RemoteTrack): string {
+    return this.#init.publishers.get(line.mid) ?? line.stream ?? `m-line ${line.mid}`;
+  }
+}

@@ -1,0 +1,107 @@
+// The interface of a peer connection for signaling: offers, answers and candidates as text, much as in a browser. It
+// automatically sends its profile's media as soon as it can, and measures all media that it receives.
+
+import type { Rng } from '../../base/rng.ts';
+import type { FrameHeight, RtcVideoCodec } from '../media/codec/video/types.ts';
+import type { DataChannel, LinkFailure, LinkInit } from './link/types.ts';
+
+export type RtcMediaKind = 'audio' | 'video';
+
+/** Opus, with one packet every 20 ms. */
+export interface AudioProfile {
+  /** Payload bitrate. */
+  readonly rateBps: number;
+  /** With DTX, a silent participant sends only one packet every 400 ms. */
+  readonly hasDtx: boolean;
+}
+
+export interface VideoLayer {
+  readonly height: FrameHeight;
+  /** Payload bitrate, if the link allows it. */
+  readonly rateBps: number;
+}
+
+export interface VideoProfile {
+  /** In order of preference. The first match in the peer's description is sent. */
+  readonly codecs: readonly RtcVideoCodec[];
+  /** Smallest first. Several layers are sent as simulcast, with the RIDs q, h and f. */
+  readonly layers: readonly VideoLayer[];
+  readonly framesPerSecond: number;
+  readonly isLayered: boolean;
+  /** If null, keyframes are sent only at the start and on request, as in browsers. */
+  readonly keyEveryMs: number | null;
+  /** Follows the bandwidth estimate. Otherwise the bitrate is constant. */
+  readonly isAdaptive: boolean;
+}
+
+export interface PublishProfile {
+  readonly audio: AudioProfile | null;
+  readonly video: VideoProfile | null;
+}
+
+export interface PeerInit
+  extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'impairedLink'> {
+  /** The participant's name, used as its CNAME and stream ID and in the worst pairs. */
+  readonly name: string;
+  readonly rng: Rng;
+  /** The join phases are measured from this time. */
+  readonly dueMs: number;
+  readonly sends: PublishProfile;
+  /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
+  readonly receives: Readonly<Record<RtcMediaKind, number>>;
+  /**
+   * Enables trickle ICE: descriptions do not wait for candidates, which are passed here afterwards for the first
+   * m-line. Null marks the end.
+   */
+  readonly onCandidate?: (line: string | null, mid: string) => void;
+  /** Called once, when ICE and DTLS have completed. */
+  readonly onConnected: () => void;
+  /** Called once, when the first media packet arrives. */
+  readonly onMedia?: () => void;
+  /** Called with each stream's MOS or video score for each interval. */
+  readonly onScore?: (kind: RtcMediaKind, score: number) => void;
+  readonly onChannel?: (channel: DataChannel) => void;
+  /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback` or `sdp-refused`. */
+  readonly onProblem: (cause: string, detail: string) => void;
+  /** Called once, before or after `onConnected`, when the peer connection has closed itself. */
+  readonly onFailed: (failure: LinkFailure) => void;
+}
+
+/** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
+export interface Peer {
+  /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
+  offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
+  applyAnswer(sdp: string): void;
+  /** Answers the initial offer or a later one, which may add and remove streams. */
+  answer(sdp: string): Promise<string | null>;
+  /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
+  applyIceCredentials(ufrag: string, password: string): void;
+  /** May be called at any time. Null marks the end of candidates. */
+  addCandidate(line: string | null): void;
+  /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
+  setPublisher(mid: string, publisher: string | null): void;
+  /** A participant starts out talking. */
+  setTalking(isTalking: boolean): void;
+  /** Sets whether the server wants a video layer, where 0 is the smallest. */
+  setLayerWanted(layer: number, isWanted: boolean): void;
+  close(): void;
+}
+
+/** The quality that one subscriber received from one publisher in an interval. */
+export interface PairQuality {
+  readonly publisher: string;
+  readonly subscriber: string;
+  readonly kind: RtcMediaKind;
+  /** MOS, or the video score. */
+  readonly score: number;
+}
+
+/** The peer connections of one group in one worker. */
+export interface Peers {
+  /** See `WebrtcLinks.fallback`. */
+  readonly fallback: string | null;
+  open(init: PeerInit): Peer;
+  /** Updates the recorder. Called before every metrics delta. */
+  flush(): void;
+  close(): void;
+}

@@ -1,0 +1,160 @@
+// Simulates the encoder of one video layer: frames at the target bitrate, keyframes on request, and retransmissions
+// (RFC 4585, RFC 4588). The frames after a keyframe are smaller to compensate, as under real rate control. Packets are
+// not stored; a retransmission is regenerated from its frame's metadata.
+
+import { unwrap16, write16 } from '../../base/binary/big-endian.ts';
+import { writeDependencies } from '../media/codec/video/dependencies.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
+import type { RtcVideoCodec, VideoFrameInfo, VideoPayloadFormat } from '../media/codec/video/types.ts';
+import type { SendParameters } from './negotiation.ts';
+import { hasLongHeaders, type LocalSource, type RtpSender } from './rtp-sender.ts';
+import type { VideoLayer, VideoProfile } from './types.ts';
+
+const KEY_FRAME_FACTOR = 4;
+/** As in browsers, so that many new subscribers get one keyframe instead of one each. */
+const KEY_GAP_MS_MIN = 300;
+/** Maximum fraction by which a frame shrinks to compensate for keyframes and retransmissions. */
+const REPAY_FRACTION = 0.25;
+/** At least one second at common frame rates. */
+const FRAMES_KEPT = 40;
+/** Larger frames are sent in several bursts. */
+const BURST_PACKETS = 16;
+
+type Frame = { -readonly [Key in keyof VideoFrameInfo]: VideoFrameInfo[Key] } & {
+  timestamp: number;
+  firstSequence: number;
+  packets: number;
+};
+
+export class VideoEncoding {
+  readonly source: LocalSource;
+  readonly repair: LocalSource;
+  layer: VideoLayer;
+  readonly #profile: VideoProfile;
+  readonly #outlet: RtpSender;
+  #sending: SendParameters | null = null;
+  #format: VideoPayloadFormat = VIDEO_PAYLOAD_FORMATS.VP8;
+  #rid = '';
+  #isLong = false;
+  #dependenciesId = 0;
+  /** Ring buffer, indexed by frame number. */
+  #frames: Frame[] = [];
+  #last: Frame | null = null;
+  #number = 0;
+  #baseNumber = 0;
+  #isKeyWanted = true;
+  #keyMs = Number.NEGATIVE_INFINITY;
+  #debtBytes = 0;
+  /** Retransmission budget. It never exceeds the packets sent, whatever the peer requests. */
+  #repairsLeft = 0;
+
+  constructor(profile: VideoProfile, layer: VideoLayer, source: LocalSource, repair: LocalSource, outlet: RtpSender) {
+    this.#profile = profile;
+    this.layer = layer;
+    this.source = source;
+    this.repair = repair;
+    this.#outlet = outlet;
+  }
+
+  get isNegotiated(): boolean {
+    return this.#sending !== null;
+  }
+
+  /** `rid` is empty without simulcast. */
+  setSending(sending: SendParameters | null, layer: VideoLayer, rid: string): void {
+    if (sending?.codec.payloadType !== this.#sending?.codec.payloadType || layer !== this.layer) {
+      this.#frames = [];
+      this.#last = null;
+    }
+    this.#sending = sending;
+    this.layer = layer;
+    this.#rid = rid;
+    if (sending === null) return;
+    const codec = sending.codec.name.toUpperCase() as RtcVideoCodec;
+    this.#format = VIDEO_PAYLOAD_FORMATS[codec];
+    this.#isLong = hasLongHeaders(sending);
+    this.#dependenciesId = codec === 'AV1' ? sending.extensions.dependencies : 0;
+  }
+
+  requestKeyFrame(): void {
+    this.#isKeyWanted = true;
+  }
+
+  /** Creates the current frame, for `burst` to send. A rate of 0 pauses the layer, which later resumes with a keyframe. */
+  capture(dueMs: number, rateBps: number): void {
+    while (this.burst());
+    const last = this.#last;
+    this.#last = null;
+    if (rateBps === 0) return;
+    const { framesPerSecond, keyEveryMs } = this.#profile;
+    // H.264 payloads do not identify their temporal layer.
+    const isLayered = this.#profile.isLayered && this.#format !== VIDEO_PAYLOAD_FORMATS.H264;
+    const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
+    const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
+    const meanBytes = rateBps / 8 / framesPerSecond;
+    const bytes = Math.round(
+      sinceKey === 0 ? meanBytes * KEY_FRAME_FACTOR : meanBytes - Math.min(this.#debtBytes, meanBytes * REPAY_FRACTION),
+    );
+    this.#debtBytes = Math.min(rateBps / 8, this.#debtBytes + bytes - meanBytes);
+    if (sinceKey === 0) {
+      this.#isKeyWanted = false;
+      this.#keyMs = dueMs;
+    }
+    if (!isLayered || sinceKey % 4 === 0) this.#baseNumber++;
+    const number = this.#number++;
+    // Frame objects are reused. Otherwise thousands per second would live long enough to be promoted to the old generation.
+    const frame = this.#frames[number % FRAMES_KEPT] ?? blankFrame(this.layer, isLayered);
+    frame.bytes = bytes;
+    frame.number = number;
+    frame.sinceKey = sinceKey;
+    frame.baseNumber = this.#baseNumber;
+    frame.timestamp = this.source.timestampAt(dueMs);
+    frame.firstSequence = this.source.sequence;
+    frame.packets = this.#format.packetCount(frame);
+    this.#frames[number % FRAMES_KEPT] = frame;
+    this.#last = frame;
+    this.#repairsLeft = Math.min(frame.packets * FRAMES_KEPT, this.#repairsLeft + frame.packets);
+  }
+
+  /** Sends part of the latest frame. Returns true if more remains. */
+  burst(): boolean {
+    const frame = this.#last;
+    if (frame === null) return false;
+    const { source } = this;
+    const end = frame.firstSequence + frame.packets;
+    for (let count = 0; count < BURST_PACKETS && source.sequence < end; count++) this.#send(frame, source.sequence++, null);
+    return source.sequence < end;
+  }
+
+  resend(low16: number): void {
+    const sequence = unwrap16(low16, this.source.sequence);
+    if (this.#sending === null || this.#repairsLeft <= 0 || sequence >= this.source.sequence) return;
+    const frame = this.#frames.find(
+      (each) => each !== undefined && sequence >= each.firstSequence && sequence < each.firstSequence + each.packets,
+    );
+    if (frame === undefined) return;
+    this.#repairsLeft--;
+    if (this.#profile.isAdaptive) this.#debtBytes += frame.bytes / frame.packets;
+    this.#send(frame, sequence, this.#sending.codec.repairType);
+  }
+
+  #send(frame: Frame, sequence: number, repairType: number | null): void {
+    const sending = this.#sending as SendParameters;
+    const outlet = this.#outlet;
+    const { out } = outlet;
+    const isRepair = repairType !== null;
+    const source = isRepair ? this.repair : this.source;
+    const index = sequence - frame.firstSequence;
+    const markerAndType = (index === frame.packets - 1 ? 0x80 : 0) | (repairType ?? sending.codec.payloadType);
+    outlet.begin(sending, this.#isLong, source, markerAndType, isRepair ? source.sequence++ : sequence, frame.timestamp);
+    if (!source.isKnown) outlet.writeIdExtension(isRepair ? sending.extensions.repairedRid : sending.extensions.rid, this.#rid);
+    if (this.#dependenciesId !== 0)
+      outlet.extend(this.#dependenciesId, writeDependencies(frame, index, frame.packets, out, outlet.valueAt) - outlet.valueAt);
+    const at = outlet.payloadAt();
+    outlet.send(source, this.#format.write(frame, index, out, isRepair ? write16(out, at, sequence) : at));
+  }
+}
+
+function blankFrame({ height }: VideoLayer, isLayered: boolean): Frame {
+  return { height, isLayered, bytes: 0, number: 0, sinceKey: 0, baseNumber: 0, timestamp: 0, firstSequence: 0, packets: 0 };
+}

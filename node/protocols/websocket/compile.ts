@@ -1,0 +1,143 @@
+// Compiles the WebSocket options once per group: the templates for the URL, headers and messages, and the conditions on
+// incoming messages. Outgoing messages can use the variables message.id, message.seq, message.sentAtMs and
+// message.padding. The two numeric ones are unquoted in JSON.
+
+import { getAtJsonPath, type JsonPath, jsonText, parseJsonPath } from '../../base/json-path.ts';
+import { RecentMaxLatency } from '../http/recent-max-latency.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
+import type { ThinkTime } from '../../plan/option-schemas.ts';
+import { compileJsonTemplate, compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
+import type { IncomingWebSocketMessage } from './incoming.ts';
+import type { MessageCondition, MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import { withProtocol } from './protocols.ts';
+
+export const MESSAGE_NAMES = ['message.id', 'message.seq', 'message.sentAtMs', 'message.padding'] as const;
+const NUMERIC_NAMES = ['message.seq', 'message.sentAtMs'];
+
+export type MessageMatcher = (message: IncomingWebSocketMessage, values: TemplateValues, captured: TemplateValues) => boolean;
+
+const usesVariables = (conditions: readonly (MessageCondition | undefined)[]): boolean =>
+  conditions.some((condition) => [condition?.equals, condition?.not].some((wanted) => String(wanted ?? '').includes('${')));
+
+/** An outgoing message. */
+export interface CompiledMessage {
+  readonly template: Template;
+  /** True if the template renders to the base64 encoding of a binary message. */
+  readonly isBinary: boolean;
+  /** True if the template uses any of MESSAGE_NAMES. */
+  readonly isNumbered: boolean;
+}
+
+export interface CompiledReply {
+  readonly when: MessageMatcher;
+  /** Null if the reply only captures values and sends nothing. */
+  readonly message: CompiledMessage | null;
+  readonly captures: readonly (readonly [string, JsonPath])[];
+  readonly after: ThinkTime | null;
+}
+
+export interface CompiledWebsocket {
+  readonly url: Template;
+  readonly headers: readonly (readonly [string, Template])[];
+  readonly subprotocols: readonly string[];
+  /** Messages sent when the connection opens, and after the endpoint has joined. */
+  readonly hello: readonly CompiledMessage[];
+  readonly helloAfterJoin: readonly CompiledMessage[];
+  readonly goodbye: readonly CompiledMessage[];
+  readonly replies: readonly CompiledReply[];
+  /** Prefix that precedes the JSON in messages. */
+  readonly jsonAfter: string;
+  /** True if conditions refer to the endpoint's values, which are otherwise not created. */
+  readonly needsValues: boolean;
+  /** True if any message needs an ID. */
+  readonly needsIds: boolean;
+  /** The message with which a server ends the session while leaving the connection open. */
+  readonly disconnectMessage: string | null;
+  readonly joinedWhen: MessageMatcher | null;
+  readonly failWhen: MessageMatcher | null;
+  readonly send: { readonly message: CompiledMessage; readonly size: number; readonly intervalMs: number } | null;
+  /** `longest` is shared by all senders of the group. */
+  readonly roundTrip: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly longest: RecentMaxLatency } | null;
+  readonly delivery: { readonly when: MessageMatcher; readonly id: JsonPath | null; readonly sentAt: JsonPath } | null;
+}
+
+const pathOf = (text: string): JsonPath => parseJsonPath(text) as JsonPath;
+
+export function compileWebsocket(written: WebSocketConnectionOptions & WebSocketSessionOptions): CompiledWebsocket {
+  const options = withProtocol(written);
+  const { send, roundTrip, delivery, joinedWhen, failWhen, subprotocols, jsonAfter = '', replies = [] } = options;
+  const compilePayload = (payload: MessagePayload): CompiledMessage => messageOf(payload, jsonAfter);
+  return {
+    url: compileTemplate(options.url, urlEscape),
+    headers: Object.entries(options.headers).map(([name, value]) => [name.toLowerCase(), compileTemplate(value)] as const),
+    subprotocols,
+    jsonAfter,
+    needsValues: usesVariables([joinedWhen, failWhen, roundTrip?.when, delivery?.when, ...replies.map(({ when }) => when)]),
+    needsIds: send !== undefined || [...written.hello, ...replies, ...written.goodbye].some(hasMessageNames),
+    disconnectMessage: options.disconnectMessage,
+    replies: replies.map(({ when, after = null, captures = {}, ...payload }) => ({
+      after,
+      when: compileCondition(when),
+      message: Object.keys(payload).length === 0 ? null : compilePayload(payload),
+      captures: Object.entries(captures).map(([name, path]) => [`captured.${name}`, pathOf(path)] as const),
+    })),
+    hello: options.hello.map(compilePayload),
+    helloAfterJoin: options.helloAfterJoin.map(compilePayload),
+    goodbye: options.goodbye.map(compilePayload),
+    joinedWhen: joinedWhen === undefined ? null : compileCondition(joinedWhen),
+    failWhen: failWhen === undefined ? null : compileCondition(failWhen),
+    send: send === undefined ? null : { message: compilePayload(send), size: send.size ?? 0, intervalMs: 1000 / send.rate },
+    roundTrip:
+      roundTrip === undefined
+        ? null
+        : {
+            when: compileCondition(roundTrip.when),
+            id: roundTrip.id === undefined ? null : pathOf(roundTrip.id),
+            longest: new RecentMaxLatency(),
+          },
+    delivery:
+      delivery === undefined
+        ? null
+        : {
+            when: compileCondition(delivery.when),
+            id: delivery.id === undefined ? null : pathOf(delivery.id),
+            sentAt: pathOf(delivery.sentAt),
+          },
+  };
+}
+
+const hasMessageNames = ({ json, text, base64 }: MessagePayload): boolean =>
+  /\$\{\s*message\./.test(text ?? base64 ?? JSON.stringify(json ?? ''));
+
+function messageOf(payload: MessagePayload, jsonAfter: string): CompiledMessage {
+  const { json, text, base64 } = payload;
+  const isNumbered = hasMessageNames(payload);
+  if (base64 !== undefined) return { template: compileTemplate(base64), isBinary: true, isNumbered };
+  if (text !== undefined) return { template: compileTemplate(text), isBinary: false, isNumbered };
+  return { template: compileJsonTemplate(json, NUMERIC_NAMES, jsonAfter), isBinary: false, isNumbered };
+}
+
+/** All given fields must match. `json` alone tests whether the path exists. */
+function compileCondition({ json, equals, not, contains, startsWith }: MessageCondition): MessageMatcher {
+  const path = json === undefined ? null : pathOf(json);
+  // Without a path, the whole message is compared as text.
+  const compile = (wanted: Scalar): Comparison => compileComparison(path === null ? String(wanted) : wanted);
+  const isWanted = equals === undefined ? null : compile(equals);
+  const isUnwanted = not === undefined ? null : compile(not);
+  return (message, values, captured) => {
+    if (startsWith !== undefined && !message.text.startsWith(startsWith)) return false;
+    if (contains !== undefined && !message.text.includes(contains)) return false;
+    const found = path === null ? message.text : getAtJsonPath(message.json(), path);
+    if (found === undefined) return false;
+    return (isWanted?.(found, values, captured) ?? true) && !isUnwanted?.(found, values, captured);
+  };
+}
+
+type Scalar = string | number | boolean;
+type Comparison = (found: unknown, values: TemplateValues, captured: TemplateValues) => boolean;
+
+function compileComparison(wanted: Scalar): Comparison {
+  if (typeof wanted !== 'string') return (found) => found === wanted;
+  const template = compileTemplate(wanted);
+  return (found, values, captured) => jsonText(found) === (template.constant ?? template.render(values, captured));
+}

@@ -1,0 +1,69 @@
+// Selects the WebSocket client for a group. Endpoints that only receive and reply use the lightweight client; those
+// that send at a rate, use compression or connect through a proxy use the `ws` package. All lightweight connections of
+// one mode in a worker share an event loop and a buffer.
+
+import type { Clock } from '../../base/clock.ts';
+import { linuxCalls } from '../media/udp/linux-calls.ts';
+import type { ReassemblyBudget } from './codec/websocket.ts';
+import type { WebSocketConnectionGroup, WebSocketConnector } from './connection.ts';
+import { LinuxDialer } from './dial-linux.ts';
+import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { ByteStreamFactory } from './stream.ts';
+import { LinuxStreams } from './stream-linux.ts';
+import { NodeStreams } from './stream-node.ts';
+import { ThinConnection } from './thin-connection.ts';
+import { tracedConnect } from './trace.ts';
+import { WsConnection } from './ws-connection.ts';
+
+/** Memory limit for the incomplete messages of a whole worker: four times the largest message that a scenario can allow. */
+const MESSAGE_MEMORY_BYTES_MAX = 256 * 1024 * 1024;
+
+/**
+ * `thin`: the lightweight client, which reads in batches. `prompt`: the same client, but it reads immediately, at the
+ * cost of one wake-up per message.
+ */
+export type WebSocketClientKind = 'thin' | 'prompt' | 'ws';
+
+export const clientKindFor = ({
+  send,
+  compression,
+  proxy,
+}: Pick<WebSocketConnectionOptions & WebSocketSessionOptions, 'send' | 'compression' | 'proxy'>): WebSocketClientKind =>
+  send === undefined && compression !== true && proxy === undefined ? 'thin' : 'ws';
+
+interface Shared {
+  readonly plain: Readonly<Record<'thin' | 'prompt', ByteStreamFactory>>;
+  readonly secure: ByteStreamFactory;
+  readonly room: ReassemblyBudget;
+}
+
+/** Keyed by the worker's clock, because tests run several workers in one process. */
+const shared = new WeakMap<Clock, Shared>();
+
+function sharedBy(clock: Clock): Shared {
+  let found = shared.get(clock);
+  if (found === undefined) {
+    const calls = linuxCalls();
+    const secure = new NodeStreams(clock.nowMs, calls === null ? null : new LinuxDialer(calls));
+    const plainly = (pace: 'resting' | 'prompt'): ByteStreamFactory => (calls === null ? secure : new LinuxStreams(calls, clock, pace));
+    found = {
+      plain: { thin: plainly('resting'), prompt: plainly('prompt') },
+      secure,
+      room: { bytes: 0, bytesMax: MESSAGE_MEMORY_BYTES_MAX },
+    };
+    shared.set(clock, found);
+  }
+  return found;
+}
+
+export function connectorFor(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
+  const connect = clientOf(kind, group);
+  return group.trace === undefined ? connect : tracedConnect(connect, group.trace, group.subprotocols);
+}
+
+function clientOf(kind: WebSocketClientKind, group: WebSocketConnectionGroup): WebSocketConnector {
+  if (kind === 'ws') return (init, listener) => new WsConnection(group, init, listener);
+  const { plain, secure, room } = sharedBy(group.clock);
+  const thin = { ...group, room, streamsFor: (isSecure: boolean) => (isSecure ? secure : plain[kind]) };
+  return (init, listener) => new ThinConnection(thin, init, listener);
+}

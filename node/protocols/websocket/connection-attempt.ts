@@ -1,0 +1,230 @@
+// One connection attempt of an endpoint, from connecting to the closing handshake. It ends when the connection is
+// rejected or lost, or when the endpoint leaves. Target behavior never throws: a rejected upgrade, a reset or an
+// unexpected close is counted with its cause. The owner decides whether to reconnect.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
+import { renderFields } from '../http/render.ts';
+import type { SplitUrl } from '../http/types.ts';
+import { splitUrl } from '../http/url.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import {
+  type ConnectFailure,
+  pendingText,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnector,
+  type WebSocketListener,
+} from './connection.ts';
+import type { WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import { WebSocketSession, type WebSocketSessionGroup, type WebSocketSessionInit } from './session.ts';
+
+export interface ConnectionAttemptGroup extends WebSocketSessionGroup {
+  readonly options: WebSocketConnectionOptions & WebSocketSessionOptions;
+  readonly connect: WebSocketConnector;
+  /** Throws if the manifest does not list the URL's host. */
+  readonly admitTarget: (url: string) => void;
+}
+
+export interface ConnectionAttemptInit extends WebSocketSessionInit {
+  /** Cookies from earlier HTTP requests, which are sent with the upgrade request as in a browser. */
+  readonly cookies: CookieJar | null;
+}
+
+/** `over`: the target ended the session in an expected way. */
+export type ConnectionAttemptEnd = 'left' | 'over' | 'lost' | 'refused';
+
+export interface ConnectionAttemptOwner {
+  /** Returns the jar for cookies that the upgrade response sets, or null if they would never be sent again. */
+  readonly cookieJar: () => CookieJar | null;
+  /** Called once, and never synchronously from begin(). */
+  readonly onAttemptEnd: (end: ConnectionAttemptEnd) => void;
+}
+
+/** Fraction of the grace period available for the closing handshake. The rest is for the endpoint's later work. */
+export const CLOSE_GRACE_FRACTION = 0.5;
+
+/** A handshake that has been pending this long when the endpoint leaves counts as unanswered. */
+const HANDSHAKE_OVERDUE_MS = 2_000;
+
+/** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
+const cookieUrlOf = (url: string): SplitUrl => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+
+/** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
+export class ConnectionAttempt implements WebSocketListener {
+  readonly #group: ConnectionAttemptGroup;
+  readonly #init: ConnectionAttemptInit;
+  readonly #owner: ConnectionAttemptOwner;
+  #connection: WebSocketConnection | null = null;
+  #session: WebSocketSession | null = null;
+  /** Timer for the join timeout, and later for the closing handshake. */
+  #timer: TimerEntry | null = null;
+  /** Kept only until the connection is open. */
+  #url = '';
+  /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
+  #silence: { heardMs: number; look: TimerEntry } | null = null;
+  #hasFailed = false;
+  #isOver = false;
+  /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
+  retryAfterMs = 0;
+
+  constructor(group: ConnectionAttemptGroup, init: ConnectionAttemptInit, host: ConnectionAttemptOwner) {
+    this.#group = group;
+    this.#init = init;
+    this.#owner = host;
+  }
+
+  begin(): void {
+    const { clock } = this.#group;
+    this.#connection = this.#dial();
+    if (this.#connection === null) clock.at(clock.nowMs(), () => this.#end('refused'));
+  }
+
+  get hasOpened(): boolean {
+    return this.#session !== null;
+  }
+
+  /** Call this when the endpoint is asked to leave. */
+  leave(): void {
+    const { options, compiled, clock } = this.#group;
+    const { leaving, graceMs } = this.#init.context;
+    const connection = this.#connection;
+    if (this.#isOver || connection === null) return;
+    // A connection cannot be closed gracefully during the handshake, and waiting for a hung target would exceed the
+    // grace period.
+    if (connection.isConnecting) return this.#leaveDuringHandshake(connection);
+    if (leaving === 'now' || !connection.isOpen) return this.#end('left');
+    for (const message of compiled.goodbye) this.#session?.send(message);
+    connection.close(options.closeCode);
+    this.#setTimer(clock.nowMs() + graceMs * CLOSE_GRACE_FRACTION, () => this.#end('left'));
+  }
+
+  cut(): void {
+    if (this.#isOver || this.#connection === null) return;
+    if (!this.hasOpened) return this.onRefused(CONNECTION_CUT);
+    this.#fail(CONNECTION_CUT.cause, CONNECTION_CUT.example);
+    this.#end('lost');
+  }
+
+  #leaveDuringHandshake({ pending }: WebSocketConnection): void {
+    const waitedMs = this.#group.clock.nowMs() - this.#init.dueMs;
+    // A shorter wait is not an error, because the endpoint may have only just started.
+    if (waitedMs >= HANDSHAKE_OVERDUE_MS) {
+      this.#group.series.connectFailed.add(true);
+      this.#fail(UNANSWERED, `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`, pending);
+    }
+    this.#end('refused');
+  }
+
+  onRefused({ cause, example, fields, side, retryAfterMs = 0 }: ConnectFailure): void {
+    this.retryAfterMs = retryAfterMs;
+    this.#group.series.connectFailed.add(true);
+    this.#fail(cause, example, fields, side);
+    this.#end('refused');
+  }
+
+  onOpen(atMs: number, response: CookieFields): void {
+    const { series, compiled, options, clock } = this.#group;
+    series.connectFailed.add(false);
+    if (response['set-cookie'] !== undefined) this.#owner.cookieJar()?.store(cookieUrlOf(this.#url), response, atMs);
+    this.#url = '';
+    if (options.silenceMax !== undefined) this.#watchSilence(atMs, options.silenceMax);
+    this.#session = new WebSocketSession(this.#group, this.#init, this.#connection as WebSocketConnection, atMs);
+    if (compiled.joinedWhen !== null) this.#setTimer(clock.nowMs() + options.joinTimeout, () => this.#checkJoinTimeout());
+    this.#session.begin();
+  }
+
+  onMessage(data: Buffer, atMs: number): void {
+    if (this.#silence !== null) this.#silence.heardMs = atMs;
+    this.#session?.receive(data, atMs);
+    const { disconnectMessage } = this.#group.compiled;
+    if (data.length === disconnectMessage?.length && data.toString() === disconnectMessage) {
+      this.#connection?.close(this.#group.options.closeCode);
+      return this.onClosed({ code: 1000, example: `the target ended the session (${disconnectMessage})` });
+    }
+    if (this.#timer !== null && this.#session?.isJoined && this.#init.context.leaving === null) this.#setTimer(null);
+  }
+
+  onPong(data: Buffer, atMs: number): void {
+    if (this.#silence !== null) this.#silence.heardMs = atMs;
+    this.#session?.pong(data, atMs);
+  }
+
+  #watchSilence(lastReceivedMs: number, silenceMsMax: number): void {
+    const timer = this.#group.clock.at(lastReceivedMs + silenceMsMax, () => {
+      if (this.#silence === null || this.#init.context.leaving !== null) return;
+      if (this.#silence.heardMs > lastReceivedMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
+      this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
+      this.#end('lost');
+    });
+    this.#silence = { heardMs: lastReceivedMs, look: timer };
+  }
+
+  onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
+    const { options, compiled } = this.#group;
+    if (this.#init.context.leaving !== null) return this.#end('left');
+    const isJoined = this.#session?.isJoined || compiled.joinedWhen === null;
+    if (isJoined && options.peerClose === 'ok' && (code === 1000 || code === 1001)) return this.#end('over');
+    if (isOutOfMemory) this.#fail('memory-exhausted', example, fields, 'generator');
+    if (!this.#hasFailed) this.#fail(`closed-${code}`, isJoined ? example : `before joining: ${example}`, fields);
+    this.#end('lost');
+  }
+
+  #checkJoinTimeout(): void {
+    if (this.#session?.isJoined) return;
+    const received = this.#session?.describeReceived();
+    this.#fail('join-timeout', `not joined within ${this.#group.options.joinTimeout} ms; ${received}`);
+    this.#end('lost');
+  }
+
+  #setTimer(atMs: number | null, callback: () => void = () => {}): void {
+    const { clock } = this.#group;
+    if (this.#timer !== null) clock.cancel(this.#timer);
+    this.#timer = atMs === null ? null : clock.at(atMs, callback);
+  }
+
+  #end(end: ConnectionAttemptEnd): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#setTimer(null);
+    if (this.#silence !== null) this.#group.clock.cancel(this.#silence.look);
+    this.#connection?.destroy();
+    this.#session?.close(end === 'left');
+    this.#owner.onAttemptEnd(end);
+  }
+
+  #dial(): WebSocketConnection | null {
+    const { compiled, admitTarget, connect } = this.#group;
+    const { context, captured, cookies } = this.#init;
+    const url = compiled.url.constant ?? compiled.url.render(context.values, captured);
+    const fields = compiled.headers.length === 0 ? [] : renderFields(compiled.headers, context.values, captured);
+    if (url === undefined || fields === undefined) {
+      context.reportGeneratorError(
+        'cannot-render',
+        `a variable has no value in ${url === undefined ? compiled.url.source : 'the headers'}`,
+      );
+      return null;
+    }
+    try {
+      admitTarget(url);
+      this.#url = url;
+      const headers = cookies === null ? fields : withCookies(fields, cookieUrlOf(url), cookies, this.#group.clock.nowMs());
+      return connect({ url, headers }, this);
+    } catch (error) {
+      context.reportGeneratorError(
+        (error as Error).name === 'TargetRefused' ? 'target-refused' : 'invalid-request',
+        (error as Error).message,
+      );
+      return null;
+    }
+  }
+
+  #fail(cause: string, example: string, fields?: ErrorFields, side: 'target' | 'generator' = 'target'): void {
+    this.#hasFailed = true;
+    this.#group.series.error(cause);
+    if (side === 'target') this.#init.context.fail(cause, example, fields);
+    else this.#init.context.reportGeneratorError(cause, example);
+  }
+}

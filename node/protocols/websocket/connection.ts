@@ -1,0 +1,156 @@
+// The interface of one WebSocket connection, and the error messages that its implementations share. There are two
+// implementations: a full client on the `ws` package (ws-connection.ts), and a lightweight one (thin-connection.ts) for
+// endpoints that mostly receive. connect.ts selects one per group. Both report the same errors for the same target
+// behavior.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Clock } from '../../base/clock.ts';
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { networkCause, networkDetail, networkFields } from '../../base/network-cause.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { CookieFields } from '../http/cookies.ts';
+import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { retryAfterMs } from '../http/retry-after.ts';
+import { withUrlCredentials } from '../http/url.ts';
+import type { WebSocketConnectionOptions } from './options.ts';
+
+/** Settings shared by all connections of a group. */
+export interface WebSocketConnectionGroup {
+  readonly options: Pick<WebSocketConnectionOptions, 'connectTimeout' | 'messageBytesMax' | 'compression'>;
+  readonly link: ConnectionSettings;
+  readonly subprotocols: readonly string[];
+  readonly clock: Clock;
+  readonly trace?: Trace | undefined;
+}
+
+export interface WebSocketConnectionInit {
+  /** A ws:// or wss:// URL that the caller has checked against the target allowlist. */
+  readonly url: string;
+  /** Headers of the upgrade request, as alternating names and values. */
+  readonly headers: readonly string[];
+}
+
+/**
+ * Receives the events of a connection: either onOpen and later one onClosed, or only onRefused. No event is delivered
+ * synchronously during construction, or after destroy(). `atMs` is the clock time at which the data reached this
+ * machine.
+ */
+export interface WebSocketListener {
+  readonly onOpen: (atMs: number, response: CookieFields) => void;
+  readonly onRefused: (failure: ConnectFailure) => void;
+  /** `data` is valid only during the call. */
+  readonly onMessage: (data: Buffer, atMs: number) => void;
+  readonly onPong: (data: Buffer, atMs: number) => void;
+  readonly onClosed: (closed: WebSocketClose) => void;
+}
+
+export interface ConnectFailure {
+  readonly side: 'target' | 'generator';
+  readonly cause: string;
+  readonly example: string;
+  readonly fields?: ErrorFields;
+  /** The wait that the target requested with Retry-After, or 0. */
+  readonly retryAfterMs?: number;
+  /** The HTTP response, if the target rejected the upgrade. */
+  readonly response?: RejectedHandshake;
+}
+
+export interface WebSocketClose {
+  readonly code: number;
+  readonly example: string;
+  readonly fields?: ErrorFields;
+  /** Set if the generator closed the connection because it reached its memory limit. The target is not at fault. */
+  readonly isOutOfMemory?: true;
+}
+
+export interface WebSocketConnection {
+  readonly pending: PendingHandshake;
+  readonly isConnecting: boolean;
+  readonly isOpen: boolean;
+  /** Bytes queued for sending that the network has not accepted yet. */
+  readonly bufferedBytes: number;
+  /** Sends a string as a text message, or a buffer as a binary message. */
+  readonly send: (data: string | Buffer) => void;
+  readonly ping: (data: Buffer) => void;
+  /** Starts the closing handshake. `onClosed` is called when the peer has responded. */
+  readonly close: (code: number) => void;
+  readonly destroy: () => void;
+}
+
+/** Starts connecting. Throws for an invalid WebSocket URL or invalid headers. */
+export type WebSocketConnector = (init: WebSocketConnectionInit, listener: WebSocketListener) => WebSocketConnection;
+
+/** The stage of the handshake that is in progress. */
+export interface PendingHandshake {
+  readonly stage: 'connect' | 'upgrade';
+  readonly address: string;
+}
+
+export const pendingAt = (address: string, isConnected: boolean): PendingHandshake => ({
+  stage: isConnected ? 'upgrade' : 'connect',
+  address,
+});
+
+export const pendingText = ({ stage, address }: PendingHandshake): string =>
+  `at ${address}: no ${stage === 'upgrade' ? 'response to the handshake' : 'connection'}`;
+
+export const timeoutFailure = (pending: PendingHandshake, connectTimeout: number): ConnectFailure => ({
+  side: 'target',
+  cause: 'connect-timeout',
+  example: `${pendingText(pending)} within ${connectTimeout} ms`,
+  fields: pending,
+});
+
+export const networkFailure = (error: Error, pending: PendingHandshake): ConnectFailure => ({
+  ...networkCause(error),
+  example: `at ${pending.address}: ${networkDetail(error, pending.address)}`,
+  fields: { ...pending, ...networkFields(error) },
+});
+
+/** How long the body of a refused handshake is awaited when it did not arrive with the headers. */
+export const REJECTION_BODY_MS_MAX = 500;
+
+export interface RejectedHandshake {
+  readonly status: number;
+  readonly headers: IncomingHttpHeaders;
+  /** The part of the body that has arrived. */
+  readonly body: Uint8Array;
+}
+
+export function statusFailure(
+  init: WebSocketConnectionInit,
+  address: string,
+  { status, headers, body }: RejectedHandshake,
+): ConnectFailure {
+  const secrets = (): string[] =>
+    secretsSent({ path: init.url, headers: withUrlCredentials(init.headers, init.url.replace(/^ws/i, 'http')) ?? [], body: undefined });
+  return {
+    side: 'target',
+    cause: `status-${status}`,
+    example: `the WebSocket handshake returned ${status}${bodySuffix(body, headers, secrets)}`,
+    fields: { stage: 'upgrade', address },
+    retryAfterMs: retryAfterMs(headers),
+    // The body is copied because its buffer belongs to the connection.
+    response: { status, headers, body: Buffer.from(body.subarray(0, EXCERPT_SOURCE_BYTES)) },
+  };
+}
+
+export const CLOSED_EARLY: ConnectFailure = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
+
+/** `why` is the reason given by the target or the operating system. */
+export function closedByTarget(host: string, code: number, why: string): WebSocketClose {
+  const what = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
+  return { code, example: `at ${host}: ${what}${why === '' ? '' : ` (${why})`}`, fields: { address: host } };
+}
+
+export const messageTooLarge = (messageBytesMax: number): WebSocketClose => ({
+  code: 1009,
+  example: `closed by the endpoint: a message was larger than messageBytesMax (${messageBytesMax}); raise it if such messages are expected`,
+});
+
+export const protocolErrorClose = (host: string, code: number, what: string): WebSocketClose => ({
+  code,
+  example: `at ${host}: closed by the endpoint: protocol error (${what})`,
+  fields: { address: host },
+});

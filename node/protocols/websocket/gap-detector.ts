@@ -1,0 +1,69 @@
+// Detects lost messages from gaps in the sequence numbers at the end of their IDs. Messages sent before a receiver's
+// first message from a sender are not counted, and TCP preserves the order within a connection. Most receivers in a
+// large audience have one sender, so a table is allocated only for a second one.
+
+import type { Recorder } from '../../stats/stats-types.ts';
+
+/** Maximum senders tracked per receiver. Messages from additional senders are counted without gap detection. */
+const SENDERS_MAX = 512;
+
+/** A parsed message ID of the form `<sender>.<number>`. */
+interface Id {
+  readonly text: string;
+  readonly sender: string;
+  /** Negative if the ID has no sequence number. */
+  readonly number: number;
+}
+
+/** Parses message IDs and caches the last one, because thousands of receivers in a group get the same message in a row. */
+export class MessageIdParser {
+  #last: Id = { text: '', sender: '', number: -1 };
+
+  read(text: string): Id {
+    if (text === this.#last.text) return this.#last;
+    const dot = text.lastIndexOf('.');
+    const number = Number(text.slice(dot + 1));
+    const sender = text.slice(0, Math.max(0, dot));
+    const isNumbered = dot > 0 && Number.isSafeInteger(number);
+    this.#last = { text, sender: sender === this.#last.sender ? this.#last.sender : sender, number: isNumbered ? number : -1 };
+    return this.#last;
+  }
+}
+
+export class GapDetector {
+  readonly #ids: MessageIdParser;
+  readonly #ratio: ReturnType<Recorder['rate']>;
+  #sender = '';
+  #last = -1;
+  #others: Map<string, number> | null = null;
+
+  constructor(ids: MessageIdParser, ratio: ReturnType<Recorder['rate']>) {
+    this.#ids = ids;
+    this.#ratio = ratio;
+  }
+
+  /** Records the arrival of a message with this ID. */
+  record(text: string): void {
+    this.#ratio.add(true);
+    const { sender, number } = this.#ids.read(text);
+    if (number < 0) return;
+    if (this.#last < 0) {
+      this.#sender = sender;
+      this.#last = number;
+    } else if (sender === this.#sender) this.#last = this.#count(this.#last, number);
+    else this.#noteOther(sender, number);
+  }
+
+  #noteOther(sender: string, number: number): void {
+    this.#others ??= new Map();
+    const last = this.#others.get(sender);
+    if (last !== undefined) this.#others.set(sender, this.#count(last, number));
+    else if (this.#others.size < SENDERS_MAX - 1) this.#others.set(sender, number);
+  }
+
+  /** Counts any gap, and returns the highest number received. */
+  #count(last: number, number: number): number {
+    if (number > last + 1) this.#ratio.add(false, number - last - 1);
+    return Math.max(last, number);
+  }
+}

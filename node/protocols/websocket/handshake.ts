@@ -1,0 +1,85 @@
+// The client side of the WebSocket opening handshake (RFC 6455, 4.1), without I/O: builds the request and validates the
+// response.
+
+import { hash, randomBytes } from 'node:crypto';
+import { networkDetail } from '../../base/network-cause.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
+import { requestHead, type UpgradeResponse } from '../http/codec/http1.ts';
+import type { ConnectFailure, RejectedHandshake, WebSocketConnectionInit } from './connection.ts';
+
+const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+const KEY_BYTES = 16;
+
+export interface UpgradeRequest {
+  readonly isSecure: boolean;
+  readonly hostname: string;
+  readonly port: number;
+  /** host[:port], as shown in messages. */
+  readonly host: string;
+  readonly head: Buffer;
+  /** The expected value of Sec-WebSocket-Accept. */
+  readonly accept: string;
+}
+
+/** Throws for an invalid WebSocket URL or invalid headers. */
+export function upgradeRequestFor({ url, headers }: WebSocketConnectionInit, subprotocols: readonly string[]): UpgradeRequest {
+  const web = url.replace(/^ws/i, 'http');
+  const target = /^wss?:/i.test(url) ? splitUrl(web) : undefined;
+  if (target === undefined) throw new SyntaxError(`Invalid URL: ${url}`);
+  const { hostname, port, host, protocol } = new URL(target.origin);
+  const isSecure = protocol === 'https:';
+  const key = randomBytes(KEY_BYTES).toString('base64');
+  const own = ['sec-websocket-version', '13', 'sec-websocket-key', key, 'connection', 'Upgrade', 'upgrade', 'websocket'];
+  const wanted = subprotocols.length === 0 ? [] : ['sec-websocket-protocol', subprotocols.join(',')];
+  const fields = [...own, ...(withUrlCredentials(headers, web) ?? []), ...wanted];
+  const head = requestHead({ method: 'GET', path: target.path, host, fields, bodyBytes: null });
+  if (head === null) throw new TypeError(`invalid character in a header or in the path of ${url}`);
+  return {
+    isSecure,
+    hostname: hostname.replace(/^\[|\]$/g, ''),
+    port: Number(port || (isSecure ? 443 : 80)),
+    host,
+    head: Buffer.from(head, 'latin1'),
+    accept: hash('sha1', key + GUID, 'base64'),
+  };
+}
+
+const garbage = (host: string, what: string): ConnectFailure => ({
+  side: 'target',
+  cause: 'garbage',
+  example: `at ${host}: ${networkDetail({ message: what }, host)}`,
+  fields: { stage: 'upgrade', address: host },
+});
+
+/** Parses a response whose status is not 101. `bytes` is everything received so far; of a chunked body, only the first chunk is used. */
+export function parseRejectedHandshake(
+  { status, fields, length }: UpgradeResponse,
+  bytes: Buffer,
+): RejectedHandshake & { readonly isBodyDue: boolean } {
+  const headers = Object.fromEntries(Object.entries(fields.all()).filter(([, value]) => typeof value === 'string'));
+  const rest = bytes.subarray(length);
+  if (headers['transfer-encoding'] === undefined)
+    return { status, headers, body: rest, isBodyDue: rest.length === 0 && Number(headers['content-length']) > 0 };
+  const start = rest.indexOf('\n') + 1;
+  const size = start === 0 ? 0 : Number.parseInt(rest.toString('latin1', 0, start), 16) || 0;
+  return { status, headers, body: rest.subarray(start, start + size), isBodyDue: start === 0 || (size > 0 && start === rest.length) };
+}
+
+/** Validates a 101 response, or converts a parse error. Returns null if the connection is open. */
+export function validateUpgradeResponse(
+  response: UpgradeResponse | string,
+  host: string,
+  accept: string,
+  subprotocols: readonly string[],
+): ConnectFailure | null {
+  if (typeof response === 'string') return garbage(host, response);
+  const fields = response.fields.all();
+  const field = (name: string): string | undefined => (typeof fields[name] === 'string' ? fields[name] : undefined);
+  if (field('upgrade')?.toLowerCase() !== 'websocket') return garbage(host, 'Invalid Upgrade header');
+  if (!/\bupgrade\b/i.test(String(fields.connection))) return garbage(host, 'Invalid Connection header');
+  if (field('sec-websocket-accept') !== accept) return garbage(host, 'Invalid Sec-WebSocket-Accept header');
+  if (field('sec-websocket-extensions') !== undefined) return garbage(host, 'Server sent an extension that was not requested');
+  const chosen = field('sec-websocket-protocol');
+  if (chosen === undefined) return subprotocols.length === 0 ? null : garbage(host, 'Server sent no subprotocol');
+  return subprotocols.includes(chosen) ? null : garbage(host, 'Server sent an invalid subprotocol');
+}

@@ -1,0 +1,122 @@
+// Metrics of the `websocket` endpoint type. The series are resolved once per group. To avoid coordinated omission (P8),
+// times are measured from the scheduled start: the session's start or the end of the reconnect wait for a connection,
+// and the slot in the send schedule for a message.
+
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
+
+export const websocketMetrics = [
+  {
+    name: 'ws_connecting',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled start of a connection until it was open',
+    requests: { name: 'connect', failed: 'ws_connect_failed' },
+  },
+  { name: 'ws_connect_failed', kind: 'rate', unit: 'percent', help: 'fraction of connection attempts that failed' },
+  { name: 'ws_sessions', kind: 'counter', unit: 'count', help: 'connections opened' },
+  { name: 'ws_session_duration', kind: 'trend', unit: 'ms', help: 'time for which connections were open' },
+  { name: 'ws_msgs_sent', kind: 'counter', unit: 'count', help: 'messages sent' },
+  {
+    name: 'ws_msgs_skipped',
+    kind: 'counter',
+    unit: 'count',
+    help: 'messages skipped because they were too late or the target was not reading',
+  },
+  { name: 'ws_msgs_received', kind: 'counter', unit: 'count', help: 'messages received' },
+  {
+    name: 'ws_rtt',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the scheduled sending of a message to its response, its echo or its timeout',
+    requests: { name: 'message', count: 'ws_msgs_sent', passed: 'ws_rtt_answered' },
+  },
+  { name: 'ws_rtt_answered', kind: 'rate', unit: 'percent', help: 'fraction of sent messages that got a response in time' },
+  {
+    name: 'ws_delivery',
+    kind: 'trend',
+    unit: 'ms',
+    help: "time from the scheduled sending of another endpoint's message until it arrived",
+    isBetweenNodes: true,
+    requests: { name: 'delivery', passed: 'ws_delivery_ratio' },
+  },
+  {
+    name: 'ws_delivery_ratio',
+    kind: 'rate',
+    unit: 'percent',
+    help: "fraction of each sender's messages that arrived, based on gaps in their sequence numbers",
+  },
+  {
+    name: 'ws_audience',
+    kind: 'rate',
+    unit: 'percent',
+    help: 'fraction of the listeners that received a message, among those that had joined when it was sent',
+  },
+  { name: 'ws_silence', kind: 'trend', unit: 'ms', help: 'time for which no listener in a worker received a new message' },
+  { name: 'ws_ping', kind: 'trend', unit: 'ms', help: 'time from the scheduled sending of a WebSocket ping until its pong' },
+  { name: 'ws_errors', kind: 'counter', unit: 'count', help: 'connection and message errors, by cause', tags: ['cause'] },
+  {
+    name: 'ws_http_req_duration',
+    kind: 'trend',
+    unit: 'ms',
+    help: 'duration of the `before` and `after` requests, from the scheduled start to the end of the response',
+    tags: ['name'],
+    requests: { by: 'name' },
+  },
+  { name: 'checks', kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
+  { name: 'data_sent', kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
+  { name: 'data_received', kind: 'counter', unit: 'bytes', help: 'application bytes received' },
+] as const satisfies readonly MetricDeclaration[];
+
+type Trend = ReturnType<Recorder['trend']>;
+type Counter = ReturnType<Recorder['counter']>;
+type Rate = ReturnType<Recorder['rate']>;
+
+export interface WebsocketSeries {
+  readonly connecting: Trend;
+  readonly connectFailed: Rate;
+  readonly sessions: Counter;
+  readonly sessionDuration: Trend;
+  readonly sent: Counter;
+  readonly skipped: Counter;
+  readonly received: Counter;
+  readonly rtt: Trend;
+  readonly answered: Rate;
+  readonly delivery: Trend;
+  readonly deliveryRatio: Rate;
+  readonly audience: Rate;
+  readonly silence: Trend;
+  readonly ping: Trend;
+  readonly dataSent: Counter;
+  readonly dataReceived: Counter;
+  readonly error: (cause: string) => void;
+}
+
+export function createWebsocketSeries(recorder: Recorder): WebsocketSeries {
+  const errors = new Map<string, Counter>();
+  return {
+    connecting: recorder.trend('ws_connecting'),
+    connectFailed: recorder.rate('ws_connect_failed'),
+    sessions: recorder.counter('ws_sessions'),
+    sessionDuration: recorder.trend('ws_session_duration'),
+    sent: recorder.counter('ws_msgs_sent'),
+    skipped: recorder.counter('ws_msgs_skipped'),
+    received: recorder.counter('ws_msgs_received'),
+    rtt: recorder.trend('ws_rtt'),
+    answered: recorder.rate('ws_rtt_answered'),
+    delivery: recorder.trend('ws_delivery'),
+    deliveryRatio: recorder.rate('ws_delivery_ratio'),
+    audience: recorder.rate('ws_audience'),
+    silence: recorder.trend('ws_silence'),
+    ping: recorder.trend('ws_ping'),
+    dataSent: recorder.counter('data_sent'),
+    dataReceived: recorder.counter('data_received'),
+    error(cause) {
+      let counter = errors.get(cause);
+      if (counter === undefined) {
+        counter = recorder.counter('ws_errors', { cause });
+        errors.set(cause, counter);
+      }
+      counter.add(1);
+    },
+  };
+}

@@ -1,0 +1,156 @@
+// Scenario options for a WebSocket: the connection, and what an endpoint sends and measures on it. Endpoint types that
+// hold a socket include these fields in their own schemas. Nothing here is specific to a server; its greeting, echoes
+// and message IDs are described by conditions and JSON paths. Outgoing messages can use ${message.id}, ${message.seq},
+// ${message.sentAtMs} (the scheduled send time, in milliseconds from T0) and ${message.padding}.
+
+import { z } from 'zod';
+import { linkFields } from '../../plan/http-call-schema.ts';
+import { durationSchema, headersSchema, jsonPathSchema, jsonSchema, nameSchema, thinkSchema } from '../../plan/option-schemas.ts';
+import { isCloseCode } from './codec/websocket.ts';
+
+/** Selects incoming messages. All given fields must match. */
+export const messageConditionSchema = z
+  .strictObject({
+    json: jsonPathSchema.optional(),
+    equals: z
+      .union([z.string(), z.number(), z.boolean()])
+      .optional()
+      .describe('Expected value at `json`, or of the whole message. A string may contain ${...}.'),
+    not: z.union([z.string(), z.number(), z.boolean()]).optional().describe('Like `equals`, but the value must be different.'),
+    contains: z.string().optional().describe('Text that the message contains.'),
+    startsWith: z.string().optional().describe('Text that the message begins with.'),
+  })
+  .refine((condition) => Object.keys(condition).length > 0, { message: 'specify json, equals, not, contains or startsWith' });
+
+const payloadFields = {
+  json: jsonSchema.optional(),
+  text: z.string().optional(),
+  base64: z.string().optional().describe('A binary message, base64-encoded. May contain ${...}.'),
+};
+
+const payloadsIn = (written: object): number => Object.keys(payloadFields).filter((name) => name in written).length;
+const isPayload = (written: object): boolean => payloadsIn(written) === 1;
+const NO_PAYLOAD = { message: 'a message needs exactly one of json, text or base64' };
+
+const payloadSchema = z.strictObject(payloadFields).refine(isPayload, NO_PAYLOAD);
+
+const replySchema = z
+  .strictObject({
+    ...payloadFields,
+    when: messageConditionSchema.describe('Replies to every message that matches this condition.'),
+    after: thinkSchema.optional().describe('Delay before the reply is sent.'),
+    captures: z
+      .record(nameSchema, jsonPathSchema)
+      .optional()
+      .describe('NAME: JSON path into the matched message. The value becomes ${captured.NAME}.'),
+  })
+  .refine((reply) => payloadsIn(reply) === 1 || (payloadsIn(reply) === 0 && reply.captures !== undefined), {
+    message: 'a reply needs one of json, text or base64, or captures',
+  });
+
+export const connectionFields = {
+  url: z.string().min(1).describe('A ws:// or wss:// URL. May contain ${...}.'),
+  headers: headersSchema
+    .refine((headers) => !Object.keys(headers).some((name) => name.toLowerCase() === 'sec-websocket-protocol'), {
+      message: 'list subprotocols under subprotocols, not as a header',
+    })
+    .default({}),
+  protocol: z.enum(['socket.io', 'graphql-ws']).optional().describe('Performs the handshake and keep-alive of this protocol.'),
+  compression: z
+    .boolean()
+    .optional()
+    .describe('Offers permessage-deflate, as browsers do. This increases the memory use of the generator.'),
+  subprotocols: z.array(z.string()).max(10).default([]),
+  ...linkFields,
+  insecureTls: z.boolean().default(false),
+  connectTimeout: durationSchema.default(10_000),
+  messageBytesMax: z
+    .int()
+    .min(125)
+    .max(64 * 1024 * 1024)
+    .default(1024 * 1024)
+    .describe('Maximum size of an incoming message. A larger one is an error.'),
+  closeCode: z.int().refine(isCloseCode, { message: 'must be 1000 to 1003, 1007 to 1014 or 3000 to 4999' }).default(1000),
+  peerClose: z
+    .enum(['ok', 'fail'])
+    .optional()
+    .describe('Meaning of a close by the target with code 1000 or 1001. ok: the meeting has ended; fail (default): an error.'),
+};
+
+export const sessionFields = {
+  hello: z
+    .array(payloadSchema)
+    .max(20)
+    .default([])
+    .describe(
+      "Messages to send when the connection opens, for example to log in or subscribe. With `protocol`, they follow the protocol's handshake.",
+    ),
+  failWhen: messageConditionSchema.optional().describe('A message that matches this condition counts as an error.'),
+  joinedWhen: messageConditionSchema
+    .optional()
+    .describe('The endpoint has joined when a matching message arrives. By default, it joins when the connection opens.'),
+  jsonAfter: z.string().min(1).max(100).optional().describe('Prefix that precedes the JSON in messages, such as 42 in Socket.IO.'),
+  replies: z.array(replySchema).max(50).optional().describe('Automatic replies to matching incoming messages.'),
+  joinTimeout: durationSchema.default(10_000),
+  send: z
+    .strictObject({
+      rate: z
+        .number()
+        .positive()
+        .max(10_000)
+        .describe('Messages per second per endpoint, sent on schedule regardless of responses (open model).'),
+      arrivals: z.enum(['even', 'poisson']).default('even'),
+      ...payloadFields,
+      size: z
+        .int()
+        .min(1)
+        .max(1024 * 1024)
+        .optional()
+        .describe('Total message size in bytes, reached by filling ${message.padding}.'),
+      behindMax: durationSchema.default(5_000).describe('Messages that are more than this behind schedule are skipped and counted.'),
+    })
+    .refine(isPayload, NO_PAYLOAD)
+    .optional(),
+  roundTrip: z
+    .strictObject({
+      when: messageConditionSchema.describe('Matches the response to a sent message, or its echo.'),
+      id: jsonPathSchema.optional().describe('JSON path of ${message.id} in the response. By default, responses are matched in order.'),
+      timeout: durationSchema.default(10_000),
+    })
+    .optional()
+    .describe('Measures ws_rtt: the time from the scheduled sending of a message until its response or echo arrives.'),
+  delivery: z
+    .strictObject({
+      when: messageConditionSchema.describe('Matches a message that another endpoint sent.'),
+      id: jsonPathSchema
+        .optional()
+        .describe("JSON path of ${message.id}. Needed to exclude the endpoint's own messages and to detect gaps."),
+      sentAt: jsonPathSchema.describe('JSON path of ${message.sentAtMs}.'),
+      toAll: z
+        .boolean()
+        .optional()
+        .describe('Every endpoint in the group should receive each message. ws_audience reports the fraction that did.'),
+    })
+    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
+    .optional()
+    .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
+  ping: durationSchema.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),
+  silenceMax: durationSchema.optional().describe('The connection counts as lost after this time without a message or pong.'),
+  goodbye: z.array(payloadSchema).max(20).default([]).describe('Messages to send before closing the connection.'),
+};
+
+/** Reconnection with exponential backoff after a lost connection. */
+export const reconnectSchema = z.strictObject({
+  attempts: z.int().min(0).max(1000).default(3),
+  wait: thinkSchema,
+  factor: z.number().min(1).max(10).default(2),
+  max: durationSchema.optional().describe('Maximum wait between attempts.'),
+  jitter: z.number().min(0).max(1).optional().describe('Varies each wait randomly by up to this fraction.'),
+  resets: z.boolean().optional().describe('Resets the attempt count and the backoff after a connection has opened.'),
+});
+
+export type ReconnectOptions = z.output<typeof reconnectSchema>;
+export type WebSocketConnectionOptions = z.output<z.ZodObject<typeof connectionFields>>;
+export type WebSocketSessionOptions = z.output<z.ZodObject<typeof sessionFields>>;
+export type MessageCondition = z.output<typeof messageConditionSchema>;
+export type MessagePayload = z.output<typeof payloadSchema>;

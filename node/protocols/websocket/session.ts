@@ -1,0 +1,396 @@
+// The messaging on one open WebSocket connection. It sends messages on schedule and processes incoming ones: the join
+// message, responses, messages from other endpoints, and pongs. Sending is open-loop, so the schedule does not depend
+// on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { getAtJsonPath, type JsonPath, jsonText } from '../../base/json-path.ts';
+import { secretValuesOf } from '../../base/secrets.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { EndpointContext } from '../../api/endpoint.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
+import { drawThinkMs } from '../../plan/option-schemas.ts';
+import type { TemplateValues } from '../../plan/template.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { DeliveryTracker } from './delivery-tracker.ts';
+import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
+import type { WebSocketConnection } from './connection.ts';
+import { GapDetector, type MessageIdParser } from './gap-detector.ts';
+import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
+import type { WebsocketSeries } from './metrics.ts';
+import type { WebSocketSessionOptions } from './options.ts';
+
+/** State shared by all sessions of a group. */
+export interface WebSocketSessionGroup {
+  readonly options: WebSocketSessionOptions;
+  readonly compiled: CompiledWebsocket;
+  readonly series: WebsocketSeries;
+  readonly clock: Clock;
+  readonly reader: MessageReader;
+  readonly idParser: MessageIdParser;
+  /** Null unless `delivery.toAll` is set. */
+  readonly deliveries: DeliveryTracker | null;
+  readonly trace?: Trace | undefined;
+}
+
+/** The part of an endpoint's context that a WebSocket session needs. */
+export type WebSocketSessionContext = Pick<
+  EndpointContext,
+  'values' | 'rng' | 'signal' | 'leaving' | 'graceMs' | 'runStartMs' | 'fail' | 'reportGeneratorError' | 'joined' | 'session'
+>;
+
+export interface WebSocketSessionInit {
+  readonly context: WebSocketSessionContext;
+  /** Template values in addition to those of the context. */
+  readonly captured: TemplateValues;
+  /** Scheduled start of the connection. */
+  readonly dueMs: number;
+  /** Prefix of this session's message IDs, unique within the run. Null if no message needs an ID. */
+  readonly idPrefix: string | null;
+  /** The endpoint's slot in the delivery tracker, which persists across reconnections. */
+  readonly listener: { seat: number };
+}
+
+/** Send buffer limit. Queuing more for a target that does not read would only use up the generator's memory. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** A ping carries its scheduled time, which the pong echoes (RFC 6455, 5.5.3), because a pong may arrive after the next ping. */
+const STAMP_BYTES = 8;
+/** Maximum messages awaiting a response. Beyond it, the oldest count as unanswered. */
+const PENDING_MAX = 1000;
+/** Node clocks never differ by this much, so a timestamp further ahead is not relative to T0. */
+const AHEAD_MS_MAX = 60_000;
+/** The slot of an endpoint that is not registered with the delivery tracker. */
+export const NO_SLOT = -1;
+const NO_VALUES: TemplateValues = {};
+const NONE_PENDING: ReadonlyMap<number, number> = new Map();
+
+export class WebSocketSession {
+  readonly #group: WebSocketSessionGroup;
+  readonly #init: WebSocketSessionInit;
+  readonly #connection: WebSocketConnection;
+  /** Sent messages that await a response. Created on first use. */
+  #pending: Map<number, number> | null = null;
+  /** Created with the first message from another endpoint. */
+  #gaps: GapDetector | null = null;
+  /** Values captured by the `before` requests and by replies. */
+  #captured: TemplateValues;
+  readonly #openMs: number;
+  #isJoined = false;
+  /** The messages that did not match `joinedWhen`. */
+  #beforeJoin: { readonly count: number; readonly last: string } | null = null;
+  #hasReportedNoTime = false;
+  #sequence = 0;
+  /** Unscheduled messages have their own counter, so that they leave no gaps in the sequence numbers. */
+  #unscheduledCount = 0;
+  #pingDueMs = Number.NaN;
+  #nextPing: TimerEntry | null = null;
+  /** Arrival time of the last response. */
+  #lastResponseMs = Number.NEGATIVE_INFINITY;
+
+  /** The connection opened at `openMs`. */
+  constructor(group: WebSocketSessionGroup, init: WebSocketSessionInit, connection: WebSocketConnection, openMs: number) {
+    this.#group = group;
+    this.#init = init;
+    this.#connection = connection;
+    this.#captured = init.captured;
+    this.#openMs = openMs;
+  }
+
+  get isOpen(): boolean {
+    return this.#connection.isOpen && this.#init.context.leaving === null;
+  }
+
+  /** Records the connection and sends the opening messages. */
+  begin(): void {
+    const { series, compiled, options } = this.#group;
+    series.connecting.record(this.#openMs - this.#init.dueMs);
+    series.sessions.add(1);
+    for (const message of compiled.hello) this.send(message);
+    if (compiled.joinedWhen === null) this.#join();
+    if (options.ping !== undefined) this.#pingAt(this.#group.clock.nowMs() + options.ping, options.ping);
+  }
+
+  get isJoined(): boolean {
+    return this.#isJoined;
+  }
+
+  /**
+   * Ends the session and counts the pending messages as unanswered. If the endpoint left voluntarily, only overdue
+   * messages count, because the others may have just been sent.
+   */
+  close(hasLeft: boolean): void {
+    const { series, clock, compiled, options } = this.#group;
+    const nowMs = clock.nowMs();
+    if (this.#nextPing !== null) clock.cancel(this.#nextPing);
+    series.sessionDuration.record(nowMs - this.#openMs);
+    const enoughMs = hasLeft ? Math.min(compiled.roundTrip?.longest.overdueAfterMs() ?? 0, options.roundTrip?.timeout ?? 0) : 0;
+    const waiting = [...(this.#pending ?? NONE_PENDING).values()].filter((sentMs) => nowMs - sentMs >= enoughMs);
+    for (const sentMs of waiting) this.#unanswered(nowMs - sentMs);
+    this.#pending = null;
+    if (!hasLeft) return;
+    // If later messages got responses, the target is alive and the earlier ones were lost.
+    for (const sentMs of waiting.filter((each) => each < this.#lastResponseMs))
+      this.#fail('no-answer', `no reply to a sent message for ${Math.round(nowMs - sentMs)} ms, although later messages got replies`);
+    const silentSinceMs = waiting.find((sentMs) => sentMs >= this.#lastResponseMs);
+    if (silentSinceMs !== undefined)
+      this.#fail(UNANSWERED, `sent messages had no reply for up to ${Math.round(nowMs - silentSinceMs)} ms, then the endpoint left`);
+  }
+
+  #unanswered(waitedMs: number): void {
+    const { series } = this.#group;
+    series.rtt.record(waitedMs);
+    series.answered.add(false);
+  }
+
+  send(message: CompiledMessage): void {
+    const text = this.#renderUnscheduled(message, this.#group.clock.nowMs());
+    if (text !== undefined) this.#transmit(text, message.isBinary);
+  }
+
+  /** Renders an unscheduled message: a hello, reply or goodbye. */
+  #renderUnscheduled(message: CompiledMessage, dueMs: number): string | undefined {
+    if (!message.isNumbered) return this.#textOf(message, this.#captured);
+    const sequence = this.#unscheduledCount++;
+    return this.#textOf(message, this.#namesOf(`a${sequence}`, sequence, dueMs));
+  }
+
+  #namesOf(id: string, sequence: number, dueMs: number): Record<string, string> {
+    const { context, idPrefix } = this.#init;
+    return {
+      ...this.#captured,
+      'message.id': `${idPrefix}${id}`,
+      'message.seq': String(sequence),
+      'message.sentAtMs': (dueMs - context.runStartMs).toFixed(3),
+      'message.padding': '',
+    };
+  }
+
+  /** Reports an error and returns undefined if a variable has no value. */
+  #textOf({ template }: CompiledMessage, local: TemplateValues): string | undefined {
+    if (template.constant !== undefined) return template.constant;
+    const { context } = this.#init;
+    const text = template.render(context.values, local);
+    if (text === undefined) context.reportGeneratorError('cannot-render', `a variable has no value in ${template.source.slice(0, 100)}`);
+    return text;
+  }
+
+  #transmit(text: string, isBinary: boolean): void {
+    const { series } = this.#group;
+    const data = isBinary ? Buffer.from(text, 'base64') : text;
+    this.#connection.send(data);
+    series.sent.add(1);
+    series.dataSent.add(Buffer.byteLength(data));
+  }
+
+  #join(): void {
+    if (this.#isJoined) return;
+    this.#isJoined = true;
+    const { compiled, deliveries, clock } = this.#group;
+    const { listener, idPrefix } = this.#init;
+    if (deliveries !== null && listener.seat === NO_SLOT) listener.seat = deliveries.enter(clock.nowMs());
+    if (idPrefix !== null) deliveries?.registerSender(listener.seat, idPrefix.slice(0, -1));
+    this.#init.context.joined();
+    this.#init.context.session?.('up');
+    for (const message of compiled.helloAfterJoin) this.send(message);
+    if (compiled.send !== null) void this.#sendLoop(compiled.send);
+  }
+
+  async #sendLoop(send: NonNullable<CompiledWebsocket['send']>): Promise<void> {
+    const { clock, options } = this.#group;
+    const { context } = this.#init;
+    const isPoisson = options.send?.arrivals === 'poisson';
+    const { float } = context.rng;
+    // Start at a random offset in the interval, so that endpoints that joined together do not send together.
+    let dueMs = clock.nowMs() + float() * send.intervalMs;
+    while ((await clock.until(dueMs, context.signal)) === 'due' && this.isOpen) {
+      this.#sendDue(send, dueMs);
+      dueMs += isPoisson ? -send.intervalMs * Math.log(1 - float()) : send.intervalMs;
+    }
+  }
+
+  #sendDue(send: NonNullable<CompiledWebsocket['send']>, dueMs: number): void {
+    const { clock, options, series, compiled } = this.#group;
+    const isLate = clock.nowMs() - dueMs > (options.send?.behindMax ?? 0);
+    const isBlocked = this.#connection.bufferedBytes > BUFFERED_BYTES_MAX;
+    if (isLate || isBlocked) {
+      series.skipped.add(1);
+      if (isBlocked) this.#fail('send-blocked', 'the target is not reading the sent data');
+      return;
+    }
+    const sequence = this.#sequence++;
+    const local = this.#namesOf(String(sequence), sequence, dueMs);
+    let text = this.#textOf(send.message, local);
+    if (text !== undefined && send.size > 0) {
+      local['message.padding'] = paddingOf(send.size - Buffer.byteLength(text));
+      text = this.#textOf(send.message, local);
+    }
+    if (text === undefined) return;
+    if (compiled.roundTrip !== null) this.#expectResponse(sequence, dueMs);
+    this.#transmit(text, send.message.isBinary);
+  }
+
+  #expectResponse(sequence: number, dueMs: number): void {
+    const { clock, options } = this.#group;
+    this.#pending ??= new Map();
+    this.#pending.set(sequence, dueMs);
+    const oldestMs = clock.nowMs() - (options.roundTrip?.timeout ?? 0);
+    // The map is ordered by scheduled time, so overdue messages come first.
+    for (const [pending, pendingDueMs] of this.#pending) {
+      if (pendingDueMs >= oldestMs && this.#pending.size <= PENDING_MAX) break;
+      this.#pending.delete(pending);
+      this.#unanswered(clock.nowMs() - pendingDueMs);
+      this.#fail('no-answer', `no reply to a sent message within ${options.roundTrip?.timeout} ms`);
+    }
+  }
+
+  #pingAt(dueMs: number, periodMs: number): void {
+    this.#nextPing = this.#group.clock.at(dueMs, () => {
+      if (!this.isOpen) return;
+      if (!Number.isNaN(this.#pingDueMs)) this.#fail('no-pong', `no pong within ${periodMs} ms`);
+      this.#pingDueMs = dueMs;
+      const stamp = Buffer.allocUnsafe(STAMP_BYTES);
+      stamp.writeDoubleBE(dueMs);
+      this.#connection.ping(stamp);
+      this.#pingAt(dueMs + periodMs, periodMs);
+    });
+  }
+
+  /** Here and below, `atMs` is the arrival time. */
+  pong(data: Buffer, atMs: number): void {
+    if (Number.isNaN(this.#pingDueMs)) return;
+    const dueMs = data.length === STAMP_BYTES ? data.readDoubleBE() : this.#pingDueMs;
+    if (!(dueMs >= this.#openMs && dueMs <= this.#pingDueMs)) return;
+    this.#group.series.ping.record(Math.max(0, atMs - dueMs));
+    if (dueMs === this.#pingDueMs) this.#pingDueMs = Number.NaN;
+  }
+
+  receive(data: Buffer, atMs: number): void {
+    const { series, compiled, reader } = this.#group;
+    const { context } = this.#init;
+    series.received.add(1);
+    series.dataReceived.add(data.length);
+    const { joinedWhen, failWhen, roundTrip, delivery, replies } = compiled;
+    const isWaiting = joinedWhen !== null && !this.#isJoined;
+    if (roundTrip === null && delivery === null && failWhen === null && replies.length === 0 && !isWaiting) return;
+    const message = reader.read(data);
+    const values = compiled.needsValues ? context.values : NO_VALUES;
+    if (replies.length > 0) this.#reply(message, values);
+    if (!this.#isJoined && joinedWhen?.(message, values, this.#captured)) this.#join();
+    if (isWaiting)
+      this.#beforeJoin = this.#isJoined
+        ? null
+        : { count: (this.#beforeJoin?.count ?? 0) + 1, last: message.text.slice(0, EXCERPT_SOURCE_BYTES) };
+    if (failWhen?.(message, values, this.#captured)) this.#fail('message', this.#excerpt(message.text));
+    if (roundTrip?.when(message, values, this.#captured)) this.#onResponse(message, roundTrip.id, atMs);
+    if (delivery?.when(message, values, this.#captured)) this.#delivered(message, atMs);
+  }
+
+  /** Describes what arrived instead of the message that `joinedWhen` waits for. */
+  describeReceived(): string {
+    if (this.#beforeJoin === null) return 'no message arrived';
+    const { count, last } = this.#beforeJoin;
+    return `${count === 1 ? 'the only message was' : `the last of ${count} messages was`}: ${this.#excerpt(last)}`;
+  }
+
+  #excerpt(text: string): string {
+    return excerpt(text, secretValuesOf({ ...this.#init.context.values, ...this.#captured }));
+  }
+
+  #reply(message: IncomingWebSocketMessage, values: TemplateValues): void {
+    const { compiled, clock } = this.#group;
+    const { context } = this.#init;
+    for (const { when, message: reply, captures, after } of compiled.replies) {
+      if (!when(message, values, this.#captured)) continue;
+      if (captures.length > 0) {
+        this.#traceCaptures(captures, message);
+        const found = captures
+          .map(([name, path]) => [name, getAtJsonPath(message.json(), path)] as const)
+          .filter(([, value]) => value !== undefined);
+        this.#captured = { ...this.#captured, ...Object.fromEntries(found.map(([name, value]) => [name, jsonText(value)])) };
+      }
+      if (reply === null) continue;
+      const dueMs = clock.nowMs() + (after === null ? 0 : drawThinkMs(after, context.rng.float));
+      const text = this.#renderUnscheduled(reply, dueMs);
+      if (text === undefined) continue;
+      const send = (): void => {
+        if (this.#connection.isOpen) this.#transmit(text, reply.isBinary);
+      };
+      if (after === null) send();
+      else clock.until(dueMs, context.signal).then((how) => how === 'due' && send());
+    }
+  }
+
+  #traceCaptures(captures: CompiledWebsocket['replies'][number]['captures'], message: IncomingWebSocketMessage): void {
+    const { trace } = this.#group;
+    if (trace === undefined) return;
+    for (const [key, path] of captures) {
+      const value = getAtJsonPath(message.json(), path);
+      const source = ['$', ...path].join('.');
+      trace({ kind: 'capture', name: key.replace(/^captured\./, ''), source, found: value === undefined ? null : jsonText(value) });
+    }
+  }
+
+  #onResponse(message: IncomingWebSocketMessage, id: JsonPath | null, nowMs: number): void {
+    const { series } = this.#group;
+    const pending = this.#pending;
+    if (pending === null) return;
+    const sequence = id === null ? pending.keys().next().value : this.#ownNumber(getAtJsonPath(message.json(), id));
+    const dueMs = sequence === undefined ? undefined : pending.get(sequence);
+    if (sequence === undefined || dueMs === undefined) return;
+    pending.delete(sequence);
+    this.#lastResponseMs = nowMs;
+    series.rtt.record(nowMs - dueMs);
+    series.answered.add(true);
+    this.#group.compiled.roundTrip?.longest.record(nowMs - dueMs, nowMs);
+  }
+
+  /** Returns the sequence number if the ID belongs to a message of this session. */
+  #ownNumber(id: unknown): number | undefined {
+    const { idPrefix } = this.#init;
+    const text = id === undefined ? '' : jsonText(id);
+    return idPrefix !== null && text.startsWith(idPrefix) ? Number(text.slice(idPrefix.length)) : undefined;
+  }
+
+  #delivered(message: IncomingWebSocketMessage, nowMs: number): void {
+    const { compiled, series, idParser, deliveries } = this.#group;
+    const { context, idPrefix, listener } = this.#init;
+    const { delivery } = compiled;
+    if (delivery === null) return;
+    const id = delivery.id === null ? undefined : getAtJsonPath(message.json(), delivery.id);
+    const idText = id === undefined ? '' : jsonText(id);
+    if (idPrefix !== null && idText.startsWith(idPrefix)) return;
+    const sentMs = context.runStartMs + Number(getAtJsonPath(message.json(), delivery.sentAt) ?? Number.NaN);
+    // Without `toAll`, `when` may be a loose condition that also matches messages without a timestamp.
+    if (!Number.isFinite(sentMs) && deliveries === null) return;
+    if (!Number.isFinite(sentMs) || sentMs > nowMs + AHEAD_MS_MAX) return this.#reportNoTime(message);
+    if (deliveries !== null && (listener.seat === NO_SLOT || !deliveries.isExpected(listener.seat, sentMs))) return;
+    // Clocks on different machines differ by the error of the swarm time estimate, so a fast delivery can appear negative.
+    series.delivery.record(Math.max(0, nowMs - sentMs));
+    if (idText === '') return;
+    deliveries?.recordDelivery(listener.seat, idText, sentMs, nowMs);
+    this.#gaps ??= new GapDetector(idParser, series.deliveryRatio);
+    this.#gaps.record(idText);
+  }
+
+  #reportNoTime({ text }: IncomingWebSocketMessage): void {
+    if (this.#hasReportedNoTime) return;
+    this.#hasReportedNoTime = true;
+    this.#fail('no-time', `delivery.sentAt did not find a \${message.sentAtMs} of this run in ${this.#excerpt(text)}`);
+  }
+
+  #fail(cause: string, example: string): void {
+    this.#group.series.error(cause);
+    this.#init.context.fail(cause, example);
+  }
+}
+
+const paddings = new Map<number, string>();
+function paddingOf(length: number): string {
+  if (length <= 0) return '';
+  let padding = paddings.get(length);
+  if (padding === undefined) {
+    padding = 'x'.repeat(length);
+    // Lengths vary only with the length of numbers and names, so a small cache is enough.
+    if (paddings.size < 256) paddings.set(length, padding);
+  }
+  return padding;
+}

@@ -1,0 +1,46 @@
+// Creates the state that all WebSocket endpoints with the same options share in one worker.
+
+import type { Clock } from '../../base/clock.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import type { Recorder } from '../../stats/stats-types.ts';
+import { DeliveryTracker } from './delivery-tracker.ts';
+import { compileWebsocket } from './compile.ts';
+import { clientKindFor, connectorFor } from './connect.ts';
+import { MessageIdParser } from './gap-detector.ts';
+import { MessageReader } from './incoming.ts';
+import { createWebsocketSeries } from './metrics.ts';
+import type { ReconnectOptions, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
+import type { SocketGroup } from './reconnecting-socket.ts';
+
+export type ReconnectingSocketOptions = WebSocketConnectionOptions &
+  WebSocketSessionOptions & { readonly reconnect?: ReconnectOptions | undefined };
+
+export interface SocketGroupInit {
+  readonly recorder: Recorder;
+  readonly clock: Clock;
+  readonly link: ConnectionSettings;
+  readonly trace?: Trace | undefined;
+  readonly admitTarget: (url: string) => void;
+}
+
+export function createSocketGroup(
+  options: ReconnectingSocketOptions,
+  { recorder, clock, link, admitTarget, trace }: SocketGroupInit,
+): SocketGroup {
+  const compiled = compileWebsocket(options);
+  const series = createWebsocketSeries(recorder);
+  return {
+    options,
+    reconnect: options.reconnect,
+    compiled,
+    series,
+    deliveries: options.delivery?.toAll === true ? new DeliveryTracker(series) : null,
+    clock,
+    reader: new MessageReader(compiled.jsonAfter),
+    idParser: new MessageIdParser(),
+    connect: connectorFor(clientKindFor(options), { options, link, subprotocols: compiled.subprotocols, clock, trace }),
+    admitTarget,
+    trace,
+  };
+}

@@ -1,0 +1,307 @@
+// TCP streams on direct Linux system calls, with one epoll instance, one buffer and one loop for all connections of a
+// worker. An idle connection costs only a small object outside the kernel. While data is arriving, the loop sleeps
+// between polls so that one wake-up serves many connections; timestamps come from the kernel and are not affected. A
+// `prompt` loop never sleeps, and is for endpoints whose next request depends on a response.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { type Arena, createArena, writePointer } from '../media/udp/arena.ts';
+import { createKernelTimestamps, type KernelTimestamps } from '../media/udp/kernel-timestamps.ts';
+import type { LinuxCalls, PollHandle } from '../media/udp/linux-calls.ts';
+import { socketError } from '../media/udp/linux-calls.ts';
+import {
+  CONTROL_BYTES,
+  EPOLL_CLOEXEC,
+  EPOLL_CTL_ADD,
+  EPOLL_CTL_MOD,
+  EPOLL_DATA_BYTE,
+  EPOLL_EVENT_BYTES,
+  EPOLLERR,
+  EPOLLHUP,
+  EPOLLIN,
+  EPOLLOUT,
+  IOV_LEN,
+  IOVEC_BYTES,
+  MMSGHDR_BYTES,
+  MSG_CONTROL,
+  MSG_CONTROLLEN,
+  MSG_DONTWAIT,
+  MSG_IOV,
+  MSG_IOVLEN,
+  MSG_NOSIGNAL,
+  SHUT_WR,
+  TIMESTAMP_CMSG_WORD,
+} from '../media/udp/linux-layout.ts';
+import { type DialedSocket, LinuxDialer } from './dial-linux.ts';
+import { DnsCache } from './dns-cache.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
+
+/** Events per epoll call, and per turn of the loop. A turn is about 10 ms of work before yielding. */
+const EVENTS = 256;
+const EVENTS_PER_TURN = 2_048;
+/** Sleep between polls, which is also the maximum delay of a reply to the target. */
+export const POLL_INTERVAL_MS = 20;
+/** A shorter sleep while connections are opening. */
+const POLL_INTERVAL_MS_OPENING = 2;
+const BUFFER_BYTES = 65_536;
+
+const EVENTS_AT = 0;
+/** A separate event structure for epoll_ctl, which may be called while the ready list is being processed. */
+const WANTED_AT = EVENTS * EPOLL_EVENT_BYTES;
+const HEADER_AT = WANTED_AT + 16;
+const IOVEC_AT = HEADER_AT + MMSGHDR_BYTES;
+const CONTROL_AT = IOVEC_AT + IOVEC_BYTES;
+const IN_AT = CONTROL_AT + CONTROL_BYTES;
+const OUT_AT = IN_AT + BUFFER_BYTES;
+
+class LinuxStream implements ByteStream {
+  readonly listener: ByteStreamListener;
+  readonly #streams: LinuxStreams;
+  /** Null before the socket is created and after it is closed. */
+  socket: DialedSocket | null = null;
+  isConnected = false;
+  /** True until the first bytes are received. */
+  isOpening = true;
+  isOver = false;
+  /** Outgoing data that the kernel has not accepted yet. */
+  waiting: Buffer | null = null;
+
+  constructor(streams: LinuxStreams, listener: ByteStreamListener) {
+    this.#streams = streams;
+    this.listener = listener;
+  }
+  get bufferedBytes(): number {
+    return this.waiting?.length ?? 0;
+  }
+  write(bytes: Buffer): void {
+    this.#streams.write(this, bytes);
+  }
+  finish(): void {
+    this.#streams.finish(this);
+  }
+  destroy(): void {
+    this.#streams.close(this);
+  }
+}
+
+export class LinuxStreams implements ByteStreamFactory {
+  readonly #calls: LinuxCalls;
+  readonly #clock: Clock;
+  readonly #isPrompt: boolean;
+  readonly #arena: Arena;
+  readonly #buffer: Buffer;
+  readonly #stamps: KernelTimestamps;
+  readonly #hosts: DnsCache;
+  readonly #dialer: LinuxDialer;
+  /** Indexed by file descriptor. */
+  readonly #streams: (LinuxStream | undefined)[] = [];
+  #openCount = 0;
+  #openingCount = 0;
+  #epollFd = -1;
+  #handle: PollHandle | null = null;
+  #isWatching = false;
+  /** Set when a read filled the buffer. Sleeping then would apply backpressure to the target and count as its latency. */
+  #hasMore = false;
+  #next: TimerEntry | null = null;
+
+  constructor(calls: LinuxCalls, clock: Clock, pace: 'resting' | 'prompt') {
+    this.#calls = calls;
+    this.#clock = clock;
+    this.#isPrompt = pace === 'prompt';
+    this.#arena = createArena(calls, OUT_AT + BUFFER_BYTES);
+    this.#buffer = Buffer.from(this.#arena.bytes.buffer);
+    this.#stamps = createKernelTimestamps(calls, clock.nowMs);
+    this.#hosts = new DnsCache(clock.nowMs);
+    this.#dialer = new LinuxDialer(calls);
+    const { words } = this.#arena;
+    writePointer(words, HEADER_AT / 4 + MSG_IOV, this.#arena.addressOf(IOVEC_AT));
+    words[HEADER_AT / 4 + MSG_IOVLEN] = 1;
+    writePointer(words, HEADER_AT / 4 + MSG_CONTROL, this.#arena.addressOf(CONTROL_AT));
+    writePointer(words, IOVEC_AT / 4, this.#arena.addressOf(IN_AT));
+    words[IOVEC_AT / 4 + IOV_LEN] = BUFFER_BYTES;
+  }
+
+  open({ host, port, first }: ByteStreamInit, listener: ByteStreamListener): ByteStream {
+    const stream = new LinuxStream(this, listener);
+    stream.waiting = first;
+    this.#openingCount++;
+    this.#hosts.resolve(host, (addresses, error) => {
+      if (stream.isOver) return;
+      if (error === null) this.#dial(stream, addresses, port);
+      else this.#failLater(stream, error);
+    });
+    return stream;
+  }
+
+  /** Tries the addresses in turn, because a name may resolve to some on which nothing is listening. */
+  #dial(stream: LinuxStream, addresses: readonly string[], port: number): void {
+    const [address = '', ...others] = addresses;
+    const socket = this.#dialer.dial(address, port, others);
+    if (socket instanceof Error) {
+      if (others.length === 0) this.#failLater(stream, socket);
+      else this.#dial(stream, others, port);
+      return;
+    }
+    stream.socket = socket;
+    this.#streams[socket.fd] = stream;
+    this.#openCount++;
+    if (this.#epollFd < 0) this.#epollFd = this.#calls.epollCreate(EPOLL_CLOEXEC);
+    // A connection to the same machine is established immediately.
+    if (this.#dialer.isConnected(socket.fd)) this.#connected(stream);
+    this.#listen(stream, EPOLL_CTL_ADD);
+    if (this.#isPrompt) this.#watch(true);
+    else this.#wakeIn(POLL_INTERVAL_MS_OPENING);
+  }
+
+  #failLater(stream: LinuxStream, error: Error): void {
+    this.#clock.at(this.#clock.nowMs(), () => this.#fail(stream, error));
+  }
+
+  #fail(stream: LinuxStream, error: Error | null): void {
+    if (stream.isOver) return;
+    this.close(stream);
+    stream.listener.onEnd(error);
+  }
+
+  #listen({ socket, waiting }: LinuxStream, operation: number): void {
+    if (socket === null) return;
+    this.#arena.view.setUint32(WANTED_AT, waiting === null ? EPOLLIN : EPOLLIN | EPOLLOUT, true);
+    this.#arena.view.setInt32(WANTED_AT + EPOLL_DATA_BYTE, socket.fd, true);
+    this.#calls.epollCtl(this.#epollFd, operation, socket.fd, this.#arena.addressOf(WANTED_AT));
+  }
+
+  #connected(stream: LinuxStream): void {
+    stream.isConnected = true;
+    this.#flush(stream);
+  }
+
+  write(stream: LinuxStream, bytes: Buffer): void {
+    if (stream.isOver) return;
+    const wasWaiting = stream.waiting !== null;
+    stream.waiting = stream.waiting === null ? bytes : Buffer.concat([stream.waiting, bytes]);
+    if (wasWaiting) return;
+    this.#flush(stream);
+    if (stream.waiting !== null) this.#listen(stream, EPOLL_CTL_MOD);
+  }
+
+  /** Send errors are reported by the next read. */
+  #flush(stream: LinuxStream): void {
+    const { socket } = stream;
+    while (socket !== null && stream.waiting !== null) {
+      const length = stream.waiting.copy(this.#buffer, OUT_AT, 0, BUFFER_BYTES);
+      const sent = this.#calls.send(socket.fd, this.#arena.addressOf(OUT_AT), length, MSG_DONTWAIT | MSG_NOSIGNAL);
+      if (sent < 0) return;
+      stream.waiting = sent === stream.waiting.length ? null : stream.waiting.subarray(sent);
+    }
+  }
+
+  finish({ socket, waiting }: LinuxStream): void {
+    // Data that the kernel has not accepted yet is lost, because the target is not reading.
+    if (socket !== null && waiting === null) this.#calls.shutdown(socket.fd, SHUT_WR);
+  }
+
+  close(stream: LinuxStream): void {
+    if (stream.isOver) return;
+    stream.isOver = true;
+    stream.waiting = null;
+    if (stream.isOpening) this.#openingCount--;
+    if (stream.socket !== null) this.#closeSocket(stream, stream.socket);
+    if (this.#openCount === 0) this.#releaseEpoll();
+  }
+
+  #closeSocket(stream: LinuxStream, socket: DialedSocket): void {
+    stream.socket = null;
+    this.#streams[socket.fd] = undefined;
+    this.#dialer.close(socket);
+    this.#openCount--;
+  }
+
+  /** Releases the epoll instance when no connection is open, so that the process can exit. */
+  #releaseEpoll(): void {
+    if (this.#epollFd < 0) return;
+    this.#handle?.close();
+    this.#handle = null;
+    this.#isWatching = false;
+    this.#calls.close(this.#epollFd);
+    this.#epollFd = -1;
+    if (this.#next !== null) this.#clock.cancel(this.#next);
+    this.#next = null;
+  }
+
+  readonly #turn = (): void => {
+    // The poll handle stays active and fires again for any remaining events.
+    if (this.#isPrompt) return void this.#serve();
+    this.#next = null;
+    this.#hasMore = false;
+    let events = 0;
+    for (let ready = EVENTS; ready === EVENTS && events < EVENTS_PER_TURN; events += ready) ready = this.#serve();
+    if (this.#openCount === 0) return;
+    if (events >= EVENTS_PER_TURN || this.#hasMore) this.#wakeIn(0);
+    else if (events > 0) this.#wakeIn(this.#openingCount > 0 ? POLL_INTERVAL_MS_OPENING : POLL_INTERVAL_MS);
+    else this.#watch(true);
+  };
+
+  #wakeIn(ms: number): void {
+    const atMs = this.#clock.nowMs() + ms;
+    if (this.#next !== null && this.#next.atMs <= atMs) return;
+    if (this.#next !== null) this.#clock.cancel(this.#next);
+    this.#watch(false);
+    this.#next = this.#clock.at(atMs, this.#turn);
+  }
+
+  /** While idle, waits for the kernel to signal readiness instead of polling. */
+  #watch(isWatching: boolean): void {
+    if (isWatching === this.#isWatching) return;
+    this.#isWatching = isWatching;
+    if (!isWatching) this.#handle?.stop();
+    else if (this.#handle === null) this.#handle = this.#calls.poll(this.#epollFd, this.#turn);
+    else this.#handle.start({ readable: true }, this.#turn);
+  }
+
+  /** Handles the ready connections and returns their number. */
+  #serve(): number {
+    if (this.#epollFd < 0) return 0;
+    const ready = this.#calls.epollWait(this.#epollFd, this.#arena.addressOf(EVENTS_AT), EVENTS, 0);
+    if (ready <= 0) return 0;
+    const { view } = this.#arena;
+    this.#stamps.begin();
+    for (let at = EVENTS_AT; at < EVENTS_AT + ready * EPOLL_EVENT_BYTES; at += EPOLL_EVENT_BYTES) {
+      const stream = this.#streams[view.getInt32(at + EPOLL_DATA_BYTE, true)];
+      if (stream !== undefined) this.#handleEvents(stream, view.getUint32(at, true));
+    }
+    return ready;
+  }
+
+  #handleEvents(stream: LinuxStream, events: number): void {
+    if (stream.waiting !== null && (events & EPOLLOUT) !== 0 && (events & (EPOLLERR | EPOLLHUP)) === 0) {
+      this.#connected(stream);
+      if (stream.waiting === null) this.#listen(stream, EPOLL_CTL_MOD);
+    }
+    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) !== 0) this.#read(stream);
+  }
+
+  #read(stream: LinuxStream): void {
+    const { socket } = stream;
+    if (socket === null) return;
+    const { words } = this.#arena;
+    words[HEADER_AT / 4 + MSG_CONTROLLEN] = CONTROL_BYTES;
+    const length = this.#calls.recvmsg(socket.fd, this.#arena.addressOf(HEADER_AT), MSG_DONTWAIT);
+    if (length < 0) return this.#readFailed(stream, socket);
+    if (length === 0) return this.#fail(stream, null);
+    if (length === BUFFER_BYTES) this.#hasMore = true;
+    if (stream.isOpening) {
+      stream.isOpening = false;
+      this.#openingCount--;
+    }
+    const atMs = this.#stamps.receivedAtMs(words, CONTROL_AT / 4 + TIMESTAMP_CMSG_WORD);
+    stream.listener.onBytes(this.#buffer.subarray(IN_AT, IN_AT + length), atMs);
+  }
+
+  #readFailed(stream: LinuxStream, socket: DialedSocket): void {
+    const { address, port, fallbackAddresses } = socket;
+    const error = socketError(this.#calls, stream.isConnected ? 'read' : 'connect', address, port) as Error & { code?: string };
+    if (error.code === 'EAGAIN' || error.code === 'EINTR') return;
+    if (stream.isConnected || fallbackAddresses.length === 0) return this.#fail(stream, error);
+    this.#closeSocket(stream, socket);
+    this.#dial(stream, fallbackAddresses, port);
+  }
+}

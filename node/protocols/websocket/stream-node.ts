@@ -1,0 +1,126 @@
+// TCP streams on Node's own sockets, for TLS and for platforms without direct system calls. All streams of a process
+// read into one buffer instead of allocating one per read. When the default source address has no free port, the
+// connection is made from another address by system calls, because Node's `localAddress` would reserve the port for all
+// targets.
+
+import { connect as connectPlainly, Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectSafely } from 'node:tls';
+import { tlsOptionsFor } from '../http/transport/dial.ts';
+import type { LinuxDialer } from './dial-linux.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamInit, ByteStreamListener } from './stream.ts';
+
+const BUFFER_BYTES = 65_536;
+
+/** For a name with several addresses, `errors` has one entry per address. */
+type ConnectError = Error & { readonly code?: string; readonly address?: string; readonly errors?: readonly ConnectError[] };
+
+export class NodeStreams implements ByteStreamFactory {
+  readonly #nowMs: () => number;
+  readonly #dialer: LinuxDialer | null;
+  readonly #buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+
+  constructor(nowMs: () => number, dialer: LinuxDialer | null) {
+    this.#nowMs = nowMs;
+    this.#dialer = dialer;
+  }
+
+  open(init: ByteStreamInit, listener: ByteStreamListener): ByteStream {
+    const { host, port, link, first } = init;
+    const stream = new NodeStream(listener);
+    const callback = (length: number, buffer: Uint8Array): boolean => {
+      stream.take(buffer as Buffer, length, this.#nowMs());
+      return true;
+    };
+    const address = { host, port, onread: { buffer: this.#buffer, callback } };
+    if (link === null) {
+      stream.begin(connectPlainly(address), 'connect', first);
+      return stream;
+    }
+    const tlsOptions = { host, ...tlsOptionsFor(link, host), ALPNProtocols: ['http/1.1'] };
+    const socket = connectSafely({ ...address, ...tlsOptions });
+    stream.begin(socket, 'secureConnect', first);
+    socket.on('error', (error: ConnectError) => {
+      // Use the last match: a machine without IPv6 reports the same error for an IPv6 address, which is tried first.
+      const address = (error.errors ?? [error]).findLast(({ code }) => code === 'EADDRNOTAVAIL')?.address;
+      if (address !== undefined) void this.#openFromAnother(stream, { ...init, host: address }, tlsOptions);
+    });
+    return stream;
+  }
+
+  /** `host` is an IP literal. */
+  async #openFromAnother(stream: NodeStream, { host, port, first }: ByteStreamInit, tlsOptions: ConnectionOptions): Promise<void> {
+    if (this.#dialer === null) return;
+    stream.detachSocket();
+    await this.#dialer.findSources(host, port);
+    if (stream.isOver) return;
+    const dialed = this.#dialer.dial(host, port, []);
+    if (dialed instanceof Error) return stream.end();
+    // Node owns the descriptor from here on. It cannot use the shared buffer for TLS over an existing socket.
+    const socket = connectSafely({ ...tlsOptions, socket: new Socket({ fd: dialed.fd }) });
+    socket.once('close', () => dialed.sources.release(dialed.source));
+    socket.on('data', (bytes: Buffer) => stream.take(bytes, bytes.length, this.#nowMs()));
+    stream.begin(socket, 'secureConnect', first);
+  }
+}
+
+class NodeStream implements ByteStream {
+  readonly #listener: ByteStreamListener;
+  #socket: Socket | null = null;
+  #error: Error | null = null;
+  #isOver = false;
+  isConnected = false;
+
+  constructor(listener: ByteStreamListener) {
+    this.#listener = listener;
+  }
+
+  begin(socket: Socket, ready: 'connect' | 'secureConnect', first: Buffer): void {
+    this.#socket = socket;
+    this.#error = null;
+    socket.setNoDelay(true);
+    socket.once(ready, () => {
+      this.isConnected = true;
+      socket.write(first);
+    });
+    socket.on('error', (error) => {
+      this.#error = error;
+    });
+    socket.once('end', () => this.end());
+    socket.once('close', () => this.#socket === socket && this.end());
+    // Without this, the end of the stream is not detected.
+    socket.resume();
+  }
+
+  take(buffer: Buffer, length: number, atMs: number): void {
+    if (!this.#isOver) this.#listener.onBytes(buffer.subarray(0, length), atMs);
+  }
+
+  /** Detaches the socket, so that its close does not end the stream before the replacement is opened. */
+  detachSocket(): void {
+    this.#socket = null;
+  }
+
+  end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#socket?.destroy();
+    this.#listener.onEnd(this.#error);
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+  get bufferedBytes(): number {
+    return this.#socket?.writableLength ?? 0;
+  }
+  write(bytes: Buffer): void {
+    if (!this.#isOver) this.#socket?.write(bytes);
+  }
+  finish(): void {
+    this.#socket?.end();
+  }
+  destroy(): void {
+    this.#isOver = true;
+    this.#socket?.destroy();
+  }
+}

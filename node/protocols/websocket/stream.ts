@@ -1,0 +1,36 @@
+// The byte stream interface of the lightweight WebSocket client, which keeps no buffer for an idle connection. It has
+// two implementations: direct system calls (stream-linux.ts), and Node's sockets with one shared buffer
+// (stream-node.ts).
+
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+
+export interface ByteStreamInit {
+  readonly host: string;
+  readonly port: number;
+  /** TLS settings, or null for plain TCP. */
+  readonly link: ConnectionSettings | null;
+  /** Sent as soon as the connection is established. */
+  readonly first: Buffer;
+}
+
+/** No callback is called synchronously from open(), or after destroy(). */
+export interface ByteStreamListener {
+  /** `bytes` is valid only during the call. `atMs` is the best available estimate of their arrival time. */
+  readonly onBytes: (bytes: Buffer, atMs: number) => void;
+  /** Called once, as the last callback. The error is null if the peer closed the connection. */
+  readonly onEnd: (error: (Error & { code?: string }) | null) => void;
+}
+
+export interface ByteStream {
+  readonly isConnected: boolean;
+  /** Bytes written that the network has not accepted yet. */
+  readonly bufferedBytes: number;
+  readonly write: (bytes: Buffer) => void;
+  /** Half-closes the stream, so that the peer can close it. */
+  readonly finish: () => void;
+  readonly destroy: () => void;
+}
+
+export interface ByteStreamFactory {
+  readonly open: (init: ByteStreamInit, listener: ByteStreamListener) => ByteStream;
+}

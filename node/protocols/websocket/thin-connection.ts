@@ -1,0 +1,252 @@
+// The lightweight WebSocket client, for endpoints that mostly receive. It implements the framing directly on a byte
+// stream, so an idle connection is only this object and its stream. It supports neither compression nor proxies, and
+// otherwise behaves like the client on `ws`.
+
+import { randomBytes } from 'node:crypto';
+import type { TimerEntry } from '../../base/clock.ts';
+import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
+import { parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
+import {
+  CLOSE,
+  clientFrame,
+  closePayload,
+  type FrameParserState,
+  type FrameSink,
+  type FrameViolation,
+  isFrameViolation,
+  OPCODE,
+  type ReassemblyBudget,
+  readFrames,
+} from './codec/websocket.ts';
+import {
+  CLOSED_EARLY,
+  type ConnectFailure,
+  closedByTarget,
+  messageTooLarge,
+  networkFailure,
+  type PendingHandshake,
+  pendingAt,
+  protocolErrorClose,
+  REJECTION_BODY_MS_MAX,
+  statusFailure,
+  timeoutFailure,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnectionGroup,
+  type WebSocketConnectionInit,
+  type WebSocketListener,
+} from './connection.ts';
+import { parseRejectedHandshake, upgradeRequestFor, validateUpgradeResponse } from './handshake.ts';
+import type { ByteStream, ByteStreamFactory, ByteStreamListener } from './stream.ts';
+
+export interface ThinConnectionGroup extends WebSocketConnectionGroup {
+  readonly streamsFor: (isSecure: boolean) => ByteStreamFactory;
+  /** The worker's memory budget for incomplete messages, which limits what a hostile target can make it buffer. */
+  readonly room: ReassemblyBudget;
+}
+
+/** Time that the target has to close the TCP connection after the closing handshake (RFC 6455, 7.1.1). */
+const CLOSE_MS_MAX = 2_000;
+
+/** State that is kept until the response to the upgrade request has arrived. */
+interface Opening {
+  readonly init: WebSocketConnectionInit;
+  readonly accept: string;
+  /** Set if the handshake was rejected and the response body is still awaited. */
+  refusal: ConnectFailure | null;
+  /** The part of the response received so far. */
+  head: Buffer;
+}
+
+export class ThinConnection implements WebSocketConnection, ByteStreamListener, FrameSink {
+  readonly #group: ThinConnectionGroup;
+  readonly #listener: WebSocketListener;
+  readonly #host: string;
+  readonly #stream: ByteStream;
+  #opening: Opening | null;
+  #unfinished: FrameParserState | null = null;
+  /** Arrival time of the bytes being parsed. */
+  #atMs = 0;
+  #hasSentClose = false;
+  /** The close to report once the target has closed the TCP connection. */
+  #pendingClose: WebSocketClose | null = null;
+  #timer: TimerEntry | null = null;
+  /** True once no more events are reported. */
+  #isOver = false;
+
+  constructor(group: ThinConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
+    this.#group = group;
+    this.#listener = listener;
+    const { hostname, port, host, head, accept, isSecure } = upgradeRequestFor(init, group.subprotocols);
+    const { clock, options, link } = group;
+    this.#host = internHost(host);
+    this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () =>
+      this.#refuse(timeoutFailure(this.pending, options.connectTimeout)),
+    );
+    this.#opening = { init, accept, refusal: null, head: Buffer.alloc(0) };
+    this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
+  }
+
+  get pending(): PendingHandshake {
+    return pendingAt(this.#host, this.#stream.isConnected);
+  }
+  get isConnecting(): boolean {
+    return this.#opening !== null;
+  }
+  get isOpen(): boolean {
+    return this.#opening === null && !this.#isOver && !this.#hasSentClose;
+  }
+  /** True once no more frames are read. */
+  get isClosed(): boolean {
+    return this.#isOver || this.#pendingClose !== null;
+  }
+  get bufferedBytes(): number {
+    return this.#stream.bufferedBytes;
+  }
+
+  send(data: string | Buffer): void {
+    if (typeof data === 'string') this.#write(OPCODE.text, Buffer.from(data, 'utf8'));
+    else this.#write(OPCODE.binary, data);
+  }
+  ping(data: Buffer): void {
+    this.#write(OPCODE.ping, data);
+  }
+  close(code: number): void {
+    this.#sendClose(code);
+  }
+  destroy(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#unfinished?.release();
+    this.#unfinished = null;
+    this.#opening = null;
+    this.#cancelTimer();
+    this.#stream.destroy();
+  }
+
+  onBytes(bytes: Buffer, atMs: number): void {
+    if (this.#pendingClose !== null) return;
+    this.#atMs = atMs;
+    if (this.#opening === null) this.#read(bytes);
+    else this.#readResponse(bytes, this.#opening);
+  }
+
+  onEnd(error: (Error & { code?: string }) | null): void {
+    if (this.#isOver) return;
+    if (this.#pendingClose !== null) return this.#closed(this.#pendingClose);
+    if (this.#opening === null) return this.#closed(closedByTarget(this.#host, CLOSE.abnormal, ''));
+    this.#refuse(this.#opening.refusal ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
+  }
+
+  #readResponse(bytes: Buffer, opening: Opening): void {
+    const all = opening.head.length === 0 ? bytes : Buffer.concat([opening.head, bytes]);
+    const handshakeResponse = parseUpgradeResponse(all);
+    if (handshakeResponse === null) {
+      opening.head = Buffer.from(all);
+      return;
+    }
+    if (typeof handshakeResponse !== 'string' && handshakeResponse.status !== 101)
+      return this.#readRejection(handshakeResponse, all, opening);
+    const failure = validateUpgradeResponse(handshakeResponse, this.#host, opening.accept, this.#group.subprotocols);
+    if (failure !== null || typeof handshakeResponse === 'string') return this.#refuse(failure ?? CLOSED_EARLY);
+    this.#opening = null;
+    this.#cancelTimer();
+    this.#listener.onOpen(this.#atMs, handshakeResponse.fields.all());
+    if (all.length > handshakeResponse.length && !this.#isOver) this.#read(all.subarray(handshakeResponse.length));
+  }
+
+  #readRejection(handshakeResponse: UpgradeResponse, bytes: Buffer, opening: Opening): void {
+    const response = parseRejectedHandshake(handshakeResponse, bytes);
+    const failure = statusFailure(opening.init, this.#host, response);
+    if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#refuse(failure);
+    opening.head = Buffer.from(bytes);
+    if (opening.refusal !== null) return;
+    opening.refusal = failure;
+    const { clock } = this.#group;
+    this.#cancelTimer();
+    this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#refuse(failure));
+  }
+
+  #read(bytes: Buffer): void {
+    const { options, room: budget } = this.#group;
+    const state = readFrames(bytes, this.#unfinished, { sink: this, messageBytesMax: options.messageBytesMax, budget });
+    if (isFrameViolation(state)) this.#onProtocolViolation(state);
+    else if (this.#isOver) state?.release();
+    else this.#unfinished = state;
+  }
+
+  onMessage(data: Buffer): void {
+    this.#listener.onMessage(data, this.#atMs);
+  }
+  onPing(data: Buffer): void {
+    this.#write(OPCODE.pong, data);
+  }
+  onPong(data: Buffer): void {
+    this.#listener.onPong(data, this.#atMs);
+  }
+  onClose(code: number, reason: string): void {
+    this.#sendClose(code);
+    this.#stream.finish();
+    const pendingClose = closedByTarget(this.#host, code, reason.slice(0, 100));
+    this.#pendingClose = pendingClose;
+    const { clock } = this.#group;
+    this.#timer = clock.at(clock.nowMs() + CLOSE_MS_MAX, () => this.#closed(pendingClose));
+  }
+
+  #onProtocolViolation({ code, message, isOverBudget }: FrameViolation): void {
+    this.#sendClose(code);
+    if (isOverBudget)
+      return this.#closed({
+        code,
+        isOutOfMemory: isOverBudget,
+        example: `closed by the endpoint: in one worker, ${message}; use more workers`,
+      });
+    const { messageBytesMax } = this.#group.options;
+    this.#closed(code === CLOSE.tooLarge ? messageTooLarge(messageBytesMax) : protocolErrorClose(this.#host, code, message));
+  }
+
+  #sendClose(code: number): void {
+    if (this.#hasSentClose) return;
+    this.#write(OPCODE.close, closePayload(code));
+    this.#hasSentClose = true;
+  }
+
+  #write(opcode: number, payload: Buffer): void {
+    if (!this.#isOver && !this.#hasSentClose) this.#stream.write(clientFrame(opcode, payload, randomMask()));
+  }
+
+  #refuse(failure: ConnectFailure): void {
+    if (this.#isOver) return;
+    this.destroy();
+    this.#listener.onRefused(failure);
+  }
+
+  #closed(closed: WebSocketClose): void {
+    if (this.#isOver) return;
+    this.destroy();
+    this.#listener.onClosed(closed);
+  }
+
+  #cancelTimer(): void {
+    if (this.#timer !== null) this.#group.clock.cancel(this.#timer);
+    this.#timer = null;
+  }
+}
+
+const masks = new Uint32Array(1024);
+let masksLeft = 0;
+/** Returns a masking key from the system's random source, which is read in batches. */
+function randomMask(): number {
+  if (masksLeft === 0) {
+    masks.set(new Uint32Array(new Uint8Array(randomBytes(masks.byteLength)).buffer));
+    masksLeft = masks.length;
+  }
+  return masks[--masksLeft] as number;
+}
+
+let lastHost = '';
+/** Interns the host name, so that thousands of connections share one string. */
+function internHost(host: string): string {
+  if (host !== lastHost) lastHost = host;
+  return lastHost;
+}

@@ -1,0 +1,170 @@
+// The full WebSocket client, built on the `ws` package, for endpoints that send at a rate, use compression or connect
+// through a proxy. No other endpoint code uses the package. It identifies a malformed handshake only by its error
+// message, and throws errors that have no listener.
+
+import type { Socket } from 'node:net';
+import { type ClientOptions, WebSocket } from 'ws';
+import { dial } from '../http/transport/dial.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { CLOSE } from './codec/websocket.ts';
+import {
+  CLOSED_EARLY,
+  type ConnectFailure,
+  closedByTarget,
+  messageTooLarge,
+  networkFailure,
+  type PendingHandshake,
+  pendingAt,
+  protocolErrorClose,
+  REJECTION_BODY_MS_MAX,
+  statusFailure,
+  timeoutFailure,
+  type WebSocketClose,
+  type WebSocketConnection,
+  type WebSocketConnectionGroup,
+  type WebSocketConnectionInit,
+  type WebSocketListener,
+} from './connection.ts';
+
+type NetworkError = Error & { readonly code?: string };
+
+export class WsConnection implements WebSocketConnection {
+  readonly #group: WebSocketConnectionGroup;
+  readonly #listener: WebSocketListener;
+  readonly #socket: WebSocket;
+  /** True once the transport is connected, whether or not the target has responded. */
+  #isConnected = false;
+  #hasOpened = false;
+  #isOver = false;
+  #error: NetworkError | null = null;
+  /** Set while the body of a rejected handshake is awaited. */
+  #refuseByStatus: ((body?: Uint8Array) => void) | null = null;
+
+  constructor(group: WebSocketConnectionGroup, init: WebSocketConnectionInit, listener: WebSocketListener) {
+    const { url, headers } = init;
+    this.#group = group;
+    this.#listener = listener;
+    const { link, subprotocols, options, clock } = group;
+    const { connectTimeout, messageBytesMax, compression = false } = options;
+    const fields: Record<string, string> = {};
+    for (let index = 0; index < headers.length; index += 2) fields[headers[index] as string] = headers[index + 1] as string;
+    this.#socket = new WebSocket(url, [...subprotocols], {
+      headers: fields,
+      handshakeTimeout: connectTimeout,
+      maxPayload: messageBytesMax,
+      perMessageDeflate: compression,
+      followRedirects: false,
+      ...dialOptions(url, link, connectTimeout),
+      finishRequest: (request) => {
+        request.once('socket', (socket) => {
+          if (socket.connecting) socket.once('connect', () => (this.#isConnected = true));
+          else this.#isConnected = true;
+        });
+        request.end();
+      },
+    });
+    // Listen early, because a greeting can arrive in the same packet as the upgrade response.
+    this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
+    this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
+    this.#socket.once('upgrade', (response) =>
+      this.#socket.once('open', () => {
+        this.#hasOpened = true;
+        if (!this.#isOver) listener.onOpen(clock.nowMs(), response.headers);
+      }),
+    );
+    this.#listenForEnds(init);
+  }
+
+  #listenForEnds(init: WebSocketConnectionInit): void {
+    this.#socket.once('unexpected-response', (request, response) => {
+      const { clock } = this.#group;
+      const refuse = (body: Uint8Array = new Uint8Array()): void => {
+        this.#refuseByStatus = null;
+        clock.cancel(limit);
+        this.#refuse(statusFailure(init, this.#host, { status: response.statusCode ?? 0, headers: response.headers, body }));
+        request.destroy();
+      };
+      const limit = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => refuse());
+      this.#refuseByStatus = refuse;
+      response.once('data', (body: Buffer) => this.#refuseByStatus?.(body));
+      for (const end of ['end', 'error']) response.on(end, () => this.#refuseByStatus?.());
+    });
+    // Without a listener an 'error' would be thrown; 'close' always follows it.
+    this.#socket.on('error', (error: NetworkError) => {
+      this.#error = error;
+      if (!this.#hasOpened) this.#refuse(this.#failureOf(error));
+    });
+    this.#socket.once('close', (code, reason) => {
+      if (!this.#hasOpened) return this.#refuse(CLOSED_EARLY);
+      if (!this.#isOver) this.#listener.onClosed(this.#closedBy(code, reason.toString('utf8').slice(0, 100)));
+      this.#isOver = true;
+    });
+  }
+
+  #refuse(failure: ConnectFailure): void {
+    // A status that has arrived is more informative than the error that cut off its body.
+    this.#refuseByStatus?.();
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#listener.onRefused(failure);
+  }
+
+  #failureOf(error: NetworkError): ConnectFailure {
+    if (error.message.includes('handshake has timed out')) return timeoutFailure(this.pending, this.#group.options.connectTimeout);
+    const isHandshake = error.code === undefined && /Sec-WebSocket|Upgrade header|subprotocol|extension/i.test(error.message);
+    const failure = networkFailure(error, this.pending);
+    return isHandshake ? { ...failure, cause: 'garbage' } : failure;
+  }
+
+  #closedBy(code: number, reason: string): WebSocketClose {
+    const what = this.#error?.code ?? '';
+    if (what === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH') return messageTooLarge(this.#group.options.messageBytesMax);
+    const text = this.#error?.message ?? reason;
+    if (!what.startsWith('WS_ERR_')) return closedByTarget(this.#host, code, text);
+    return protocolErrorClose(this.#host, what === 'WS_ERR_INVALID_UTF8' ? CLOSE.notText : CLOSE.protocol, text);
+  }
+
+  get #host(): string {
+    return new URL(this.#socket.url).host;
+  }
+  get pending(): PendingHandshake {
+    return pendingAt(this.#host, this.#isConnected);
+  }
+  get isConnecting(): boolean {
+    return this.#socket.readyState === WebSocket.CONNECTING;
+  }
+  get isOpen(): boolean {
+    return this.#socket.readyState === WebSocket.OPEN;
+  }
+  get bufferedBytes(): number {
+    return this.#socket.bufferedAmount;
+  }
+  send(data: string | Buffer): void {
+    this.#socket.send(data);
+  }
+  ping(data: Buffer): void {
+    this.#socket.ping(data);
+  }
+  close(code: number): void {
+    this.#socket.close(code);
+  }
+  destroy(): void {
+    this.#isOver = true;
+    this.#socket.terminate();
+  }
+}
+
+/** Returns options that open the connection through TLS or a proxy. The package opens plain connections itself. */
+function dialOptions(url: string, link: ConnectionSettings, timeoutMs: number): ClientOptions {
+  const isSecure = /^wss:/i.test(url);
+  if (!isSecure && link.proxy === null) return {};
+  const { host } = new URL(url);
+  const origin = `${isSecure ? 'https' : 'http'}://${host}`;
+  const createConnection = (_options: unknown, created: (error: Error | null, socket?: Socket) => void): void =>
+    dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs }, (error, socket) => {
+      // The upgrade response needs a timeout too.
+      socket?.setTimeout(timeoutMs);
+      created(error, socket ?? undefined);
+    });
+  return { createConnection: createConnection as unknown as NonNullable<ClientOptions['createConnection']> };
+}

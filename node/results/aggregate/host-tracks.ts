@@ -1,0 +1,113 @@
+// Stores the scouts' measurements by host and second, for charts, the table of hosts and the cascade of a fault. It is
+// separate from the load timeline, because a scout can run long before any load, and is limited in the same way, by
+// doubling the step. Sums are whole thousandths, so the order of windows does not matter.
+
+import { HOST_METRICS, isHostMetric } from '../../stats/metrics/host-metrics.ts';
+import type { HostMetricInfo } from '../schemas/impact-types.ts';
+import type { Series, Tags, Window } from '../../stats/stats-types.ts';
+import { TIMELINE_LIMITS } from './timeline.ts';
+
+/** A host has about 25 tracks. Each takes 60 kB in a run of an hour or more. */
+const TRACKS_MAX = 2000;
+const UNITS_PER_VALUE = 1000;
+
+/** The track that counts a host's windows. */
+export const SCOUT_WINDOWS_TRACK = 'scout_heard';
+
+/** These metrics are redundant or vary independently of the load. Thresholds and outputs still have them. */
+const LEFT_OUT = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
+const KEPT = new Map(HOST_METRICS.filter(({ name }) => !LEFT_OUT.test(name)).map((each) => [each.name, each]));
+const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
+
+export interface HostTrack extends HostMetricInfo {
+  /** Index of the track's sum in a point. Its sample count is at the next index. */
+  readonly slot: number;
+}
+
+export interface HostTracks {
+  stepMs: number;
+  points: Map<number, number[]>;
+  readonly tracks: Map<string, HostTrack>;
+  refused: number;
+}
+
+export const createHostTracks = (): HostTracks => ({ stepMs: 1000, points: new Map(), tracks: new Map(), refused: 0 });
+
+/** A user's program can have a metric of the same name, but that metric has a group. */
+export const isHostSeries = ({ metric, tags }: { readonly metric: string; readonly tags: Tags }): boolean =>
+  tags.group === undefined && tags.host !== undefined && isHostMetric(metric);
+
+const keyOf = (host: string, service: string, metric: string): string => `${host}\u001f${service}\u001f${metric}`;
+
+function trackOf(all: HostTracks, figure: HostMetricInfo): HostTrack | undefined {
+  const key = keyOf(figure.host, figure.service, figure.metric);
+  if (!all.tracks.has(key)) {
+    if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...figure, slot: all.tracks.size * 2 });
+    else all.refused += 1;
+  }
+  return all.tracks.get(key);
+}
+
+function hostMetricOf({ metric, tags }: Series): HostMetricInfo | null {
+  const declared = KEPT.get(metric);
+  if (declared === undefined) return null;
+  const service = (declared.tags ?? []).flatMap((tag) => (SERVICE_TAGS.includes(tag) ? (tags[tag] ?? []) : [])).join(' ');
+  return { host: tags.host ?? '', service, metric, unit: declared.unit, kind: declared.kind === 'counter' ? 'counter' : 'level' };
+}
+
+function addTo(points: HostTracks['points'], key: number, slot: number, value: number): void {
+  const point = points.get(key) ?? [];
+  while (point.length <= slot) point.push(0);
+  point[slot]! += value;
+  points.set(key, point);
+}
+
+function doubleStep(all: HostTracks): void {
+  const wider: HostTracks['points'] = new Map();
+  for (const [key, point] of all.points) for (const [slot, value] of point.entries()) addTo(wider, Math.floor(key / 2), slot, value);
+  all.points = wider;
+  all.stepMs *= 2;
+}
+
+export function addToHostTracks(all: HostTracks, { startMs, series }: Window): void {
+  const values = new Map<HostTrack, number>();
+  for (const one of series.filter(isHostSeries)) {
+    const figure = hostMetricOf(one);
+    if (figure === null) continue;
+    const reported = trackOf(all, { host: figure.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
+    if (reported !== undefined) values.set(reported, 1);
+    const track = trackOf(all, figure);
+    const { data } = one;
+    if (track === undefined || !('sum' in data)) continue;
+    const value = data.kind === 'trend' ? data.sum / Math.max(1, data.count) : data.sum;
+    const others = values.get(track) ?? 0;
+    values.set(track, track.unit === 'percent' || track.unit === 'ms' ? Math.max(others, value) : others + value);
+  }
+  const key = Math.floor(startMs / all.stepMs);
+  for (const [{ slot }, value] of values) {
+    addTo(all.points, key, slot, Math.round(value * UNITS_PER_VALUE));
+    addTo(all.points, key, slot + 1, 1);
+  }
+  while (all.points.size > TIMELINE_LIMITS.pointsMax) doubleStep(all);
+}
+
+/** Sorts by host, service and metric. */
+export const sortedTracks = ({ tracks }: HostTracks): HostTrack[] => [...tracks.keys()].sort().map((key) => tracks.get(key)!);
+
+function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toMs: number): number {
+  let sum = 0;
+  for (let key = Math.floor(fromMs / stepMs); key * stepMs < toMs; key++) sum += points.get(key)?.[slot] ?? 0;
+  return sum;
+}
+
+/** Returns the number of a host's windows in a span of swarm time. */
+export function secondsReported(all: HostTracks, host: string, fromMs: number, toMs: number): number {
+  const reported = all.tracks.get(keyOf(host, '', SCOUT_WINDOWS_TRACK));
+  return reported === undefined ? 0 : sumAt(all, reported.slot + 1, fromMs, toMs);
+}
+
+/** Returns the mean over a span of swarm time, or null if nothing was measured. A counter that a window omits counts as zero. */
+export function meanOfTrack(all: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
+  const samples = kind === 'counter' ? secondsReported(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
+  return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / UNITS_PER_VALUE;
+}

@@ -1,0 +1,155 @@
+// Aggregates load, errors and selected metrics by location, that is, by the provider and region labels of the nodes.
+// Only the metrics needed to compare locations are kept: the main latency of each endpoint type, join duration, media
+// quality and packet loss. Nodes without a label count as "none", so the locations add up to the whole run. Label
+// values beyond VALUES_MAX are combined to limit memory.
+
+import type { NodeId } from '../../core/messages.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { recordedNames } from '../../stats/call-metric-aliases.ts';
+import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../stats/histogram.ts';
+import type { Infer } from '../schemas/builders.ts';
+import type { locationLatencySchema } from '../schemas/metrics.ts';
+import type { GroupLoad, Series, Tags, TypeMetrics, Window } from '../../stats/stats-types.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+
+export const LOCATION_LABELS = ['vendor', 'region'] as const;
+export type LocationLabel = (typeof LOCATION_LABELS)[number];
+
+const VALUES_MAX = 64;
+/** Stands for all label values beyond VALUES_MAX. */
+export const OTHER_LOCATION = 'other';
+/** Stands for nodes without the label. */
+export const NO_LABEL = 'none';
+
+type MetricAggregate = { readonly kind: 'trend'; readonly histogram: Histogram } | { readonly kind: 'rate'; pass: number; total: number };
+
+export interface LocationAggregate {
+  readonly label: LocationLabel;
+  readonly value: string;
+  started: number;
+  finished: number;
+  failed: number;
+  errorsTarget: number;
+  errorsGenerator: number;
+  windows: number;
+  windowsTainted: number;
+  readonly metrics: Map<string, MetricAggregate>;
+}
+
+/** Keyed by `${label} ${value}`. */
+export type LocationAggregates = Map<string, LocationAggregate>;
+
+export interface LocationRules {
+  readonly labelsOf: (node: NodeId) => Tags;
+  readonly isKept: (metric: string) => boolean;
+  readonly selectors?: () => readonly LabelSelector[];
+}
+
+/** The selector of a threshold that filters by node labels. */
+export interface LabelSelector {
+  readonly selectorText: string;
+  readonly nodeLabels: Tags;
+  /** The names under which the threshold's metric is recorded. */
+  readonly metrics: readonly string[];
+  readonly tags: Tags;
+}
+
+export function labelSelectors(thresholds: readonly Threshold[], types: readonly TypeMetrics[]): LabelSelector[] {
+  const declared = types.flatMap(({ metrics }) => metrics);
+  const distinct = new Map(thresholds.map((threshold) => [threshold.selectorText, threshold]));
+  return [...distinct.values()].flatMap(({ selectorText, nodeLabels, metric, tags }) =>
+    nodeLabels === undefined ? [] : { selectorText, nodeLabels, metrics: recordedNames(metric, declared), tags },
+  );
+}
+
+/** Returns the main latency metric of each endpoint type, and the join duration. */
+export const latencyMetrics = (types: readonly TypeMetrics[]): string[] => [
+  ...new Set([
+    ...types.flatMap(({ metrics }) => metrics.find(({ kind, unit }) => kind === 'trend' && unit === 'ms')?.name ?? []),
+    METRIC.joinDuration,
+  ]),
+];
+
+/** Returns the metrics of these endpoint types that are aggregated by location. */
+export function locationMetrics(types: readonly TypeMetrics[]): string[] {
+  const names = new Set(latencyMetrics(types));
+  for (const { metrics } of types) {
+    for (const { name, kind, unit } of metrics) if (unit === 'mos' || (kind === 'rate' && name.endsWith('_lost'))) names.add(name);
+  }
+  return [...names];
+}
+
+export type LocationLatency = Infer<typeof locationLatencySchema>;
+
+/** Returns the latencies for the live dashboard. Labels with the same value on all nodes are omitted. */
+export function locationLatencies(locations: LocationAggregates, metrics: readonly string[]): LocationLatency[] {
+  return LOCATION_LABELS.flatMap((label) => {
+    const folds = [...locations.values()].filter((fold) => fold.label === label);
+    if (folds.length < 2) return [];
+    return folds.flatMap(({ value, metrics: known }) =>
+      metrics.flatMap((metric) => {
+        const fold = known.get(metric);
+        if (fold?.kind !== 'trend' || fold.histogram.count === 0) return [];
+        const p50Ms = valueAtPercentile(fold.histogram, 50);
+        const p95Ms = valueAtPercentile(fold.histogram, 95);
+        return [{ label, value, metric, count: fold.histogram.count, p50Ms, p95Ms }];
+      }),
+    );
+  });
+}
+
+function getOrCreateLocation(locations: LocationAggregates, label: LocationLabel, value: string): LocationAggregate {
+  const key = `${label} ${value}`;
+  const found = locations.get(key);
+  if (found !== undefined) return found;
+  const values = [...locations.values()].filter((location) => location.label === label).length;
+  if (value !== OTHER_LOCATION && values >= VALUES_MAX - 1) return getOrCreateLocation(locations, label, OTHER_LOCATION);
+  const counts = { started: 0, finished: 0, failed: 0, errorsTarget: 0, errorsGenerator: 0, windows: 0, windowsTainted: 0 };
+  const made: LocationAggregate = { label, value, ...counts, metrics: new Map() };
+  locations.set(key, made);
+  return made;
+}
+
+function addSeries(location: LocationAggregate, { metric, data }: Series): void {
+  const fold = location.metrics.get(metric) ?? createMetricAggregate(data.kind);
+  if (fold === null) return;
+  location.metrics.set(metric, fold);
+  if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
+  else if (fold.kind === 'rate' && data.kind === 'rate') {
+    fold.pass += data.pass;
+    fold.total += data.total;
+  }
+}
+
+function createMetricAggregate(kind: Series['data']['kind']): MetricAggregate | null {
+  if (kind === 'trend') return { kind, histogram: createHistogram() };
+  return kind === 'rate' ? { kind, pass: 0, total: 0 } : null;
+}
+
+/** Adds a window to its node's locations. `counts` selects the groups whose data in this window is valid (P3). */
+export function addToLocations(
+  locations: LocationAggregates,
+  rules: LocationRules,
+  node: NodeId,
+  window: Window,
+  load: readonly GroupLoad[],
+  counts: (group: string | undefined) => boolean,
+): void {
+  const labels = rules.labelsOf(node);
+  for (const label of LOCATION_LABELS) {
+    const location = getOrCreateLocation(locations, label, labels[label] ?? NO_LABEL);
+    location.windows += 1;
+    if (window.health.tainted.length > 0) location.windowsTainted += 1;
+    for (const { started, finished, failed } of load) {
+      location.started += started;
+      location.finished += finished;
+      location.failed += failed;
+    }
+    for (const { side, group, count } of window.errors) {
+      if (!counts(group)) continue;
+      if (side === 'target') location.errorsTarget += count;
+      else location.errorsGenerator += count;
+    }
+    for (const series of window.series) if (rules.isKept(series.metric) && counts(series.tags.group)) addSeries(location, series);
+  }
+}

@@ -1,0 +1,172 @@
+// Finds outages: periods from one successful request of a group to the next, or to the end of its load, with only
+// failures in between or with responses that waited the whole time. A failure rate over the whole run cannot
+// distinguish a target that fails occasionally from one that is down. All request kinds of a group count together
+// (request-tally.ts).
+//
+// Seconds without a request count neither way, so a hang that only shows when its requests time out gets its full
+// length. Seconds without planned load do not count.
+
+import { plannedFromCurve } from '../../plan/planned-load.ts';
+import type { Aggregate } from './aggregate.ts';
+import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import { addSums, type RequestRules, requestRules } from './request-tally.ts';
+import type { SummaryFacts } from './summary-facts.ts';
+import { type PointCell, rollupKey, type TimelinePoint } from './timeline.ts';
+
+export interface Outage {
+  /** Time since T0 at which the outage began. */
+  readonly fromMs: number;
+  /** Null if the outage lasted until the end of the load. */
+  readonly toMs: number | null;
+  readonly failures: number;
+  /** The fault during which the outage began. */
+  readonly fault?: string;
+}
+
+const OUTAGE_MS_MIN = 3000;
+const FAILURES_MIN = 3;
+/** Fraction of a group's planned peak. Below it, failures of the last few endpoints of a ramp can be their own problem. */
+const LOW_LOAD_RATIO = 0.2;
+/** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
+const PROBABILITY_MAX = 1e-4;
+
+interface Counted {
+  readonly failed: number;
+  readonly succeeded: number;
+}
+
+/**
+ * Returns the points in which the generator was overloaded on at least half of the nodes, so that it may have caused
+ * the failures itself.
+ */
+export function overloadedPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
+  const windows = new Map<number, number>();
+  for (const { startMs } of tainted) {
+    const key = Math.floor(startMs / (1000 * timeline.stepS));
+    windows.set(key, (windows.get(key) ?? 0) + 1);
+  }
+  const working = [...nodes.values()].filter(({ loadWindows }) => loadWindows > 0).length;
+  return new Set([...windows].filter(([, count]) => count * 2 >= working * timeline.stepS).map(([key]) => key));
+}
+
+interface Moment extends Counted {
+  readonly key: number;
+  /** The longest latency of the responses in this point. */
+  readonly longestMs: number;
+}
+
+const longestOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): number =>
+  Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
+
+/** Returns the counts of a group's requests of all kinds for each point. */
+function momentsOf(points: readonly (readonly [number, TimelinePoint])[], rules: RequestRules, group: string): Moment[] {
+  const ofRollups = [...rules].map(([metric, of]) => [rollupKey(metric, group), of] as const);
+  return points.map(([key, point]) => {
+    const sums = { counted: 0, judged: 0, failed: 0 };
+    let longestMs = 0;
+    for (const [rollup, of] of ofRollups) {
+      const cell = point.cells.get(rollup);
+      if (cell === undefined) continue;
+      for (const { part, isEachJudged } of of) {
+        if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? longestOf(cell) : 0);
+        // A retried attempt is counted, but not evaluated as a success or failure.
+        else if (part !== 'count' || isEachJudged) addSums(sums, part, cell);
+      }
+    }
+    const { counted, judged, failed } = sums;
+    return { key, failed, succeeded: Math.max(0, counted + judged - failed), longestMs };
+  });
+}
+
+/** Returns true if this many consecutive failures are unlikely at the target's usual failure rate. */
+function isSignificant(failures: number, total: Counted): boolean {
+  const others = total.failed - failures;
+  return failures >= FAILURES_MIN && (others / Math.max(1, others + total.succeeded)) ** failures < PROBABILITY_MAX;
+}
+
+/** The period since the last success. */
+interface OpenPeriod {
+  readonly fromMs: number;
+  /** The time in which load was planned or requests failed. */
+  lastedMs: number;
+  /** Planned endpoints multiplied by milliseconds. */
+  levelMs: number;
+  failures: number;
+  isDoubtful: boolean;
+}
+
+/** Returns the outages of each group in time order. Groups without outages are omitted. */
+export function outagesOf(
+  aggregate: Pick<Aggregate, 'timeline' | 'groups' | 'tainted' | 'nodes'>,
+  { t0SwarmMs, endSwarmMs, types, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'types' | 'plannedCurve'>,
+): ReadonlyMap<string, readonly Outage[]> {
+  const found = new Map<string, readonly Outage[]>();
+  const { timeline, groups } = aggregate;
+  if (t0SwarmMs === null || endSwarmMs === null) return found;
+  const pointMs = 1000 * timeline.stepS;
+  const lengthMs = endSwarmMs - t0SwarmMs;
+  const points = [...timeline.points].sort(([left], [right]) => left - right);
+  const rules = requestRules(types);
+  const overloaded = overloadedPoints(aggregate);
+  const planned = plannedFromCurve(plannedCurve, lengthMs);
+  for (const group of groups.keys()) {
+    const moments = momentsOf(points, rules, group);
+    const levelAt = (key: number): number => planned?.(group, (key + 0.5) * pointMs - t0SwarmMs) ?? 1;
+    const outages = outagesIn(moments, { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful: (key) => overloaded.has(key) });
+    if (outages.length > 0) found.set(group, outages);
+  }
+  return found;
+}
+
+interface OutageContext {
+  readonly pointMs: number;
+  readonly lengthMs: number;
+  readonly t0SwarmMs: number;
+  readonly levelAt: (key: number) => number;
+  readonly isDoubtful: (key: number) => boolean;
+}
+
+function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful }: OutageContext): Outage[] {
+  const successful = moments.filter(({ succeeded }) => succeeded > 0);
+  const [first, last] = [successful[0], successful.at(-1)];
+  // A target that never responded had no outage; it was never up.
+  if (first === undefined || last === undefined) return [];
+  const sum = (count: (moment: Moment) => number): number => moments.reduce((total, moment) => total + count(moment), 0);
+  const total = { failed: sum(({ failed }) => failed), succeeded: sum(({ succeeded }) => succeeded) };
+  const isSteady = successful.length * 2 > last.key - first.key;
+  const levelMax = Math.max(...moments.map(({ key }) => levelAt(key)));
+  const outages: Outage[] = [];
+  let open: OpenPeriod = { fromMs: 0, lastedMs: 0, levelMs: 0, failures: 0, isDoubtful: false };
+  /** `longestMs` is the latency of the first responses after the period. A period without requests made no request wait. */
+  const close = (toMs: number | null, longestMs: number): void => {
+    const { fromMs, lastedMs, levelMs, failures } = open;
+    const isHang = isSteady && !open.isDoubtful && failures === 0 && longestMs >= lastedMs;
+    const isOfFew = levelMs < lastedMs * levelMax * LOW_LOAD_RATIO;
+    if (lastedMs >= OUTAGE_MS_MIN && !isOfFew && (isHang || isSignificant(failures, total))) outages.push({ fromMs, toMs, failures });
+  };
+  for (const { key, failed, succeeded, longestMs } of moments) {
+    const atMs = key * pointMs - t0SwarmMs;
+    if (succeeded > 0) {
+      close(atMs, longestMs);
+      // Failures in the same point as the last successes probably happened after them.
+      const restMs = (pointMs * failed) / (failed + succeeded);
+      open = {
+        fromMs: atMs + pointMs - restMs,
+        lastedMs: restMs,
+        levelMs: restMs * levelAt(key),
+        failures: 0,
+        isDoubtful: isDoubtful(key),
+      };
+      continue;
+    }
+    open.isDoubtful ||= isDoubtful(key);
+    if (!isDoubtful(key)) open.failures += failed;
+    const level = levelAt(key);
+    if (level === 0 && failed === 0) continue;
+    const ofPointMs = Math.max(0, Math.min(pointMs, lengthMs - atMs, atMs + pointMs));
+    open.lastedMs += ofPointMs;
+    open.levelMs += level * ofPointMs;
+  }
+  close(null, 0);
+  return outages;
+}

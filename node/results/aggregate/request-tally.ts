@@ -1,0 +1,84 @@
+// Maps a series to its row in the per-request table and computes what it adds to that row. Endpoint types define the
+// mapping with their metrics (`requests` in a MetricDeclaration). The summary and the live dashboard share this code.
+
+import { createHistogram, type Histogram, mergeHistograms } from '../../stats/histogram.ts';
+import type { RequestRows, Tags, TypeMetrics } from '../../stats/stats-types.ts';
+
+/** The role of one metric in one kind of row. */
+export interface RequestRule {
+  readonly type: string;
+  readonly rows: RequestRows;
+  readonly part: 'latency' | 'count' | 'failed' | 'passed';
+  /** Failures are a counter, so every counted request that did not fail succeeded. */
+  readonly isEachJudged: boolean;
+}
+
+/** Rules by metric name. One metric may contribute to several kinds of rows. */
+export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
+
+export function requestRules(types: readonly TypeMetrics[]): RequestRules {
+  const rules = new Map<string, RequestRule[]>();
+  const add = (metric: string | undefined, rule: RequestRule): void => {
+    if (metric !== undefined) rules.set(metric, [...(rules.get(metric) ?? []), rule]);
+  };
+  for (const { type, metrics } of types) {
+    const latencies = new Map(metrics.flatMap(({ name, requests }) => (requests === undefined ? [] : [[name, requests] as const])));
+    for (const [metric, rows] of latencies) {
+      // Groups and types may share a metric (`viewer` has the metrics of `hls`). Its requests are counted once, for the
+      // first type.
+      if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
+      const hasAllOutcomes = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
+      const all = { type, rows, isEachJudged: hasAllOutcomes };
+      add(metric, { ...all, part: 'latency' });
+      add(rows.count, { ...all, part: 'count' });
+      add(rows.failed, { ...all, part: 'failed' });
+      add(rows.passed, { ...all, part: 'passed' });
+    }
+  }
+  return rules;
+}
+
+/** Returns the name of the row for a series with these tags, or null if the series belongs to no row. */
+export function requestName({ rows, part }: RequestRule, tags: Tags): string | null {
+  const { by, name = 'other', where = {} } = rows;
+  if (part !== 'latency' && Object.keys(where).some((tag) => tags[tag] !== where[tag])) return null;
+  return (by === undefined ? undefined : tags[by]) ?? name;
+}
+
+export interface RequestSums {
+  counted: number;
+  /** Number of requests whose outcome is known. */
+  judged: number;
+  failed: number;
+}
+
+export interface RequestTally extends RequestSums {
+  readonly latency: Histogram;
+}
+
+export const createRequestTally = (): RequestTally => ({ latency: createHistogram(), counted: 0, judged: 0, failed: 0 });
+
+/** A series that is not a latency. */
+export type SumSeries =
+  | { readonly kind: 'counter'; readonly sum: number }
+  | { readonly kind: 'rate'; readonly pass: number; readonly total: number };
+
+export function addSums(sums: RequestSums, part: RequestRule['part'], series: SumSeries): void {
+  if (series.kind === 'counter') {
+    if (part === 'count') sums.counted += series.sum;
+    else if (part === 'failed') sums.failed += series.sum;
+    return;
+  }
+  sums.judged += series.total;
+  sums.failed += part === 'passed' ? series.total - series.pass : series.pass;
+}
+
+export function mergeRequestTally(into: RequestTally, from: RequestTally): void {
+  mergeHistograms(into.latency, from.latency);
+  into.counted += from.counted;
+  into.judged += from.judged;
+  into.failed += from.failed;
+}
+
+export const requestCount = (latencies: number, { counted, judged, failed }: RequestSums): number =>
+  Math.max(latencies, counted, judged, failed);

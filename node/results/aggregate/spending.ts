@@ -1,0 +1,74 @@
+// Tracks the cost of a run. Each node reports two gauges for its instance: the cost since launch and the current hourly
+// cost. Any coordinator can sum them, so a cost limit holds even if the launcher is gone. Prices are assigned at launch
+// (bootstrap/prices.ts), because provider bills are hours late; an instance without a price counts as free.
+
+import type { Aggregate, GaugeReading } from './aggregate.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { Infer } from '../schemas/builders.ts';
+import type { spendingSchema } from '../schemas/metrics.ts';
+import { seriesKey } from '../../stats/series.ts';
+import type { Series } from '../../stats/stats-types.ts';
+
+export interface MachinePrice {
+  /** Price of the instance and its public address. */
+  readonly usdPerHour: number;
+  /** Price of outbound traffic, per decimal gigabyte. */
+  readonly usdPerGB: number;
+  /** Wall-clock time when billing started. */
+  readonly paidSinceWallMs: number;
+}
+
+export type Spending = Infer<typeof spendingSchema>;
+
+/** AWS and Google bill per second, with this minimum. */
+export const BILLED_S_MIN = 60;
+const HOUR_MS = 3_600_000;
+/** Time to flush and power off after the stop command, excluding endpoint teardown and the artifact upload. */
+export const WIND_DOWN_MS = 90_000;
+/** A decimal gigabyte. Providers bill by GiB, so estimates are up to 7 % too high. */
+export const GB_BYTES = 1e9;
+/** A reading this much older than the newest one is from a node that left or was lost, whose instance shuts down too. */
+const STALE_MS = 5000;
+
+export interface OutboundTraffic {
+  readonly bytes: number;
+  /** Bytes sent in the last `spanMs`. */
+  readonly recentBytes: number;
+  readonly spanMs: number;
+}
+
+/** Returns this node's cost gauges for its next window. */
+export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: MachinePrice, wallMs: number, sent: OutboundTraffic): Series[] {
+  const paidMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
+  const usd = (usdPerHour * paidMs) / HOUR_MS + (usdPerGB * sent.bytes) / GB_BYTES;
+  const bytesPerHour = (sent.recentBytes * HOUR_MS) / Math.max(1, sent.spanMs);
+  const level = (metric: string, value: number): Series => ({
+    metric,
+    tags: {},
+    data: { kind: 'gauge', last: value, min: value, max: value },
+  });
+  return [level(METRIC.cost, usd), level(METRIC.costPerHour, usdPerHour + (usdPerGB * bytesPerHour) / GB_BYTES)];
+}
+
+function readings(aggregate: Aggregate, metric: string): readonly GaugeReading[] {
+  const fold = aggregate.series.get(`gauge:${seriesKey(metric, {})}`);
+  return fold?.kind === 'gauge' ? [...fold.byNode.values()] : [];
+}
+
+/** Returns the cost of the swarm, or null if there is neither a price nor a limit. */
+export function spendingOf(aggregate: Aggregate, limitUsd: number | null): Spending | null {
+  const spent = readings(aggregate, METRIC.cost);
+  if (spent.length === 0 && limitUsd === null) return null;
+  const live = readings(aggregate, METRIC.costPerHour).filter(({ startMs }) => startMs >= aggregate.newestStartMs - STALE_MS);
+  const sum = (all: readonly GaugeReading[]): number => all.reduce((total, { last }) => total + last, 0);
+  return { usd: sum(spent), usdPerHour: sum(live), limitUsd, machines: spent.length };
+}
+
+export const withProjectedCost = (spending: Spending, leftMs: number): Spending => ({
+  ...spending,
+  usdAtEnd: spending.usd + (spending.usdPerHour * leftMs) / HOUR_MS,
+});
+
+/** Returns whether the run must stop now to stay within the cost limit, given a shutdown of `windDownMs` at the current hourly cost. */
+export const mustStopForCost = ({ usd, usdPerHour, limitUsd }: Spending, windDownMs: number): boolean =>
+  limitUsd !== null && usd + (usdPerHour * windDownMs) / HOUR_MS >= limitUsd;

@@ -1,0 +1,113 @@
+// The run metadata that a summary needs besides the statistics. The runtime derives it from the log, the scenario and
+// the plan. Times named swarmMs are on the coordinator's clock, and the summary converts them to milliseconds since T0.
+
+import type { MissingWindows } from '../../core/events.ts';
+import type { EndReason, NodeId } from '../../core/messages.ts';
+import type { Injection } from '../../core/fault-injection.ts';
+import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
+import type { Aggregate } from './aggregate.ts';
+import type { Note } from './notes.ts';
+import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
+import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+
+export interface GroupFacts {
+  readonly group: string;
+  readonly type: string;
+  /** Endpoint sessions scheduled from T0 to the end of the load (the whole plan for a completed run), after scale commands. */
+  readonly livesDue: number;
+  /** The scheduled sessions in shards for which no window was received. */
+  readonly livesUnseen?: number;
+  /** The scheduled sessions that were to start on a node while a fault had removed it. */
+  readonly livesLostOnPurpose?: number;
+  /** Highest planned number of active endpoints up to the end. */
+  readonly activePeakPlanned: number;
+}
+
+export interface NodeFacts {
+  readonly node: NodeId;
+  /** Short display name. */
+  readonly name: string;
+  readonly role: 'load' | 'witness';
+  readonly isScout?: true;
+  readonly state: 'finished' | 'lost' | 'left';
+  readonly isCoordinator: boolean;
+  readonly isVoter?: true;
+  readonly labels: Tags;
+  readonly cores: number;
+  /** Last window number from the node's done entry, or 0 if there is none. */
+  readonly windowLast: number;
+  /** For a lost node, the swarm time of its `down`, which limits the length of its gap. */
+  readonly lostAtSwarmMs?: number | null;
+}
+
+export interface EventFacts extends Pick<Note, 'level' | 'text'>, Partial<Pick<Note, 'kind' | 'spans'>> {
+  readonly atSwarmMs: number;
+}
+
+export interface SummaryFacts {
+  readonly runId: string;
+  readonly scenario: string;
+  /** host:port of the targets, with secrets masked. Absent in runs of older versions. */
+  readonly targets?: readonly string[];
+  readonly version: string;
+  readonly planHash: string;
+  readonly tags: Tags;
+  readonly startedWallMs: number | null;
+  /** T0 and the end of the load, in swarm time. Null if the run never started. */
+  readonly t0SwarmMs: number | null;
+  readonly endSwarmMs: number | null;
+  readonly plannedDurationMs: number;
+  readonly end: EndReason;
+  readonly endMessage: string;
+  /** Set if the run ended as `unplaceable`. */
+  readonly endCause?: VerdictReason['cause'];
+  readonly onNodeLoss: NodeLossPolicy;
+  readonly groups: readonly GroupFacts[];
+  readonly meetingsPlanned: number;
+  readonly meetingsProvisioned: number;
+  /** Planned active endpoints at evenly spaced times from T0 (`curve` in planned-load.ts). May be empty. */
+  readonly plannedCurve: {
+    readonly stepMs: number;
+    readonly total: readonly number[];
+    readonly groups?: readonly { readonly name: string; readonly active: readonly number[] }[];
+  };
+  /** Metrics of each endpoint type used in the run. The summary adds the built-in metrics. */
+  readonly types: readonly TypeMetrics[];
+  readonly thresholds: readonly Threshold[];
+  readonly nodes: readonly NodeFacts[];
+  readonly missing: readonly MissingWindows[];
+  readonly events: readonly EventFacts[];
+  readonly contractBreaks: number;
+  readonly teardownFailures: number;
+  readonly faultsNotReverted: number;
+  /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
+  readonly plays?: readonly Injection[];
+  readonly startSkewMsP99: number | null;
+  /** Name of the node that made this report without a coordinator. Absent in a report of the whole swarm. */
+  readonly madeAloneBy?: string;
+  /** A claim had a different winner than was assumed, and the run was too large to aggregate its windows again. */
+  readonly hasMisjudgedClaims?: true;
+  /** Replaces `madeAloneBy` if the report combines the windows of several such nodes, and lists their names. */
+  readonly piecedFrom?: readonly string[];
+  /** Operators' scale commands, in time order. Absent in runs of older versions. */
+  readonly orders?: readonly ScaleCommand[];
+  /** Null means no limit. Absent in runs of older versions. */
+  readonly costUsdMax?: number | null;
+  readonly files: readonly FileSummary[];
+}
+
+/** The contents of facts.json, as plain JSON data. With the stored windows, it is enough to rebuild the summary. */
+export interface SavedFacts {
+  readonly factsVersion: 1;
+  readonly facts: SummaryFacts;
+  /** Claims whose samples do not count, as `claimId node`. They are stored so that `report` need not replay the log to find the winners. */
+  readonly claimsLost: readonly string[];
+  /** Known only after the report is written, because the last node must upload first. */
+  readonly artifacts?: ArtifactsSummary;
+}
+
+export function savedFacts(facts: SummaryFacts, aggregate: Pick<Aggregate, 'claimsJudged'>): SavedFacts {
+  const claimsLost = [...aggregate.claimsJudged].filter(([, { isWinner }]) => !isWinner).map(([key]) => key);
+  return { factsVersion: 1, facts, claimsLost: claimsLost.sort() };
+}

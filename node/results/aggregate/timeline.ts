@@ -1,0 +1,260 @@
+// The run's time series: each group's load, and a histogram, sum or ratio per metric and group. Beyond `pointsMax`
+// points, neighbors are merged and the step doubles (1 s, 2 s, 4 s and so on), so a long run uses no more memory than a
+// one-hour run. Merging loses only time resolution, and the result does not depend on the order in which windows
+// arrive. Older points are kept encoded, and a late window decodes its point again.
+
+import {
+  createHistogram,
+  type Extremes,
+  encodeHistogram,
+  extremesOf,
+  type Histogram,
+  mergeEncoded,
+  mergeHistograms,
+  releaseHistogram,
+} from '../../stats/histogram.ts';
+import { memoizeKeys } from '../../stats/series.ts';
+import { type MeetingBits, mergeMeetingBits } from '../../stats/session-rows.ts';
+import type { ErrorCount, GroupLoad, SeriesData } from '../../stats/stats-types.ts';
+
+export const TIMELINE_LIMITS = {
+  /** One hour at 1 s. Each metric and group costs about 0.5 kB per point, so 20 of them take 36 MB. */
+  pointsMax: 3600,
+  /** Maximum number of metric and group pairs with a time series. Others have only run totals, and are counted. */
+  rollupsMax: 400,
+  /** Maximum number of error causes with a time series. Further causes are recorded as "other" for their side and group. */
+  causesMax: 60,
+} as const;
+
+/** Points this many steps older than the newest are encoded. */
+const OPEN_POINTS = 32;
+/**
+ * When the step doubles, neighboring encoded histograms are only listed together, and this many points are merged with
+ * each new point. Merging all at once would block a large swarm's coordinator for longer than its lease.
+ */
+const MERGES_PER_POINT = 4;
+
+type EncodedHistogram = { readonly bytes: Uint8Array; readonly extremes: Extremes };
+export type PointCell =
+  | { readonly kind: 'trend'; open: Histogram | null; packed: readonly EncodedHistogram[] }
+  | { readonly kind: 'counter'; sum: number }
+  | { readonly kind: 'rate'; pass: number; total: number };
+
+/** Levels are integrals (level * ms over the point's span), so that a window that straddles two seconds counts proportionally in both. */
+export interface PointLoad {
+  ownedMs: number;
+  activeMs: number;
+  started: number;
+  finished: number;
+  failed: number;
+}
+
+export interface TimelinePoint {
+  readonly cells: Map<string, PointCell>;
+  readonly load: Map<string, PointLoad>;
+  meetings?: MeetingBits;
+  isPacked: boolean;
+}
+
+export interface Timeline {
+  readonly pointsMax: number;
+  readonly rollupsMax: number;
+  /** Duration of a point, in seconds. */
+  stepS: number;
+  /** Keyed by floor(swarm second / stepS). */
+  points: Map<number, TimelinePoint>;
+  newest: number;
+  /** Points whose cells may still have several encoded histograms. */
+  unjoined: TimelinePoint[];
+  readonly rollups: Set<string>;
+  rollupsRefused: number;
+  /** Keys of the cells that count errors by cause. */
+  readonly causes: Set<string>;
+  /** Keys of the cells that only the fault impact analysis reads (traces.ts). */
+  readonly traces: Set<string>;
+}
+
+export const createTimeline = (limits: Partial<{ pointsMax: number; rollupsMax: number }> = {}): Timeline => ({
+  pointsMax: limits.pointsMax ?? TIMELINE_LIMITS.pointsMax,
+  rollupsMax: limits.rollupsMax ?? TIMELINE_LIMITS.rollupsMax,
+  stepS: 1,
+  points: new Map(),
+  newest: Number.NEGATIVE_INFINITY,
+  unjoined: [],
+  rollups: new Set(),
+  rollupsRefused: 0,
+  causes: new Set(),
+  traces: new Set(),
+});
+
+export const rollupKey = memoizeKeys((metric: string, group) => `${metric}\u001f${group}`);
+const createPoint = (): TimelinePoint => ({ cells: new Map(), load: new Map(), isPacked: false });
+
+function openHistogram(cell: Extract<PointCell, { kind: 'trend' }>): Histogram {
+  if (cell.open === null) {
+    cell.open = createHistogram();
+    for (const { bytes, extremes } of cell.packed) mergeEncoded(cell.open, bytes, extremes);
+    cell.packed = [];
+  }
+  return cell.open;
+}
+
+function encodePoint(point: TimelinePoint): void {
+  for (const cell of point.cells.values()) {
+    if (cell.kind !== 'trend' || (cell.open === null && cell.packed.length < 2)) continue;
+    const histogram = openHistogram(cell);
+    cell.packed = [{ bytes: encodeHistogram(histogram), extremes: extremesOf(histogram) }];
+    cell.open = null;
+    releaseHistogram(histogram);
+  }
+  point.isPacked = true;
+}
+
+/** Adds a trend cell's content to `into`. */
+export function addTrendCell(into: Histogram, cell: PointCell): void {
+  if (cell.kind !== 'trend') return;
+  if (cell.open !== null) mergeHistograms(into, cell.open);
+  else for (const { bytes, extremes } of cell.packed) mergeEncoded(into, bytes, extremes);
+}
+
+export function addCell(point: TimelinePoint, key: string, data: SeriesData): void {
+  const found = point.cells.get(key);
+  switch (data.kind) {
+    case 'trend': {
+      const cell: PointCell = found ?? { kind: 'trend', open: null, packed: [] };
+      if (cell.kind !== 'trend') return;
+      mergeEncoded(openHistogram(cell), data.histogram, data);
+      point.isPacked = false;
+      if (found === undefined) point.cells.set(key, cell);
+      return;
+    }
+    case 'counter': {
+      const cell: PointCell = found ?? { kind: 'counter', sum: 0 };
+      if (cell.kind !== 'counter') return;
+      cell.sum += data.sum;
+      if (found === undefined) point.cells.set(key, cell);
+      return;
+    }
+    case 'rate': {
+      const cell: PointCell = found ?? { kind: 'rate', pass: 0, total: 0 };
+      if (cell.kind !== 'rate') return;
+      cell.pass += data.pass;
+      cell.total += data.total;
+      if (found === undefined) point.cells.set(key, cell);
+      return;
+    }
+    case 'gauge':
+      return;
+  }
+}
+
+function loadCell(point: TimelinePoint, group: string): PointLoad {
+  const found = point.load.get(group);
+  if (found !== undefined) return found;
+  const made: PointLoad = { ownedMs: 0, activeMs: 0, started: 0, finished: 0, failed: 0 };
+  point.load.set(group, made);
+  return made;
+}
+
+/** Both points must be encoded. */
+function mergePoints(into: TimelinePoint, from: TimelinePoint): void {
+  if (from.meetings !== undefined) into.meetings = mergeMeetingBits(into.meetings, from.meetings);
+  for (const [key, cell] of from.cells) {
+    const target = into.cells.get(key);
+    if (target === undefined) into.cells.set(key, cell);
+    else if (cell.kind === 'trend' && target.kind === 'trend') target.packed = [...target.packed, ...cell.packed];
+    else if (cell.kind === 'counter' && target.kind === 'counter') target.sum += cell.sum;
+    else if (cell.kind === 'rate' && target.kind === 'rate') {
+      target.pass += cell.pass;
+      target.total += cell.total;
+    }
+  }
+  for (const [group, load] of from.load) {
+    const target = loadCell(into, group);
+    target.ownedMs += load.ownedMs;
+    target.activeMs += load.activeMs;
+    target.started += load.started;
+    target.finished += load.finished;
+    target.failed += load.failed;
+  }
+}
+
+/** Encodes all points, which only reduces their memory use. */
+export function compactTimeline({ points }: Timeline): void {
+  for (const point of points.values()) if (!point.isPacked) encodePoint(point);
+}
+
+function doubleStep(timeline: Timeline): void {
+  compactTimeline(timeline);
+  const points = new Map<number, TimelinePoint>();
+  for (const [key, point] of timeline.points) {
+    const wider = Math.floor(key / 2);
+    const target = points.get(wider);
+    if (target === undefined) points.set(wider, point);
+    else mergePoints(target, point);
+  }
+  timeline.points = points;
+  timeline.unjoined = [...points.values()];
+  timeline.stepS *= 2;
+  timeline.newest = Math.floor(timeline.newest / 2);
+}
+
+export function pointAt(timeline: Timeline, atMs: number): TimelinePoint {
+  const key = Math.floor(atMs / (1000 * timeline.stepS));
+  const found = timeline.points.get(key);
+  if (found !== undefined) return found;
+  const made = createPoint();
+  timeline.points.set(key, made);
+  for (const point of timeline.unjoined.splice(0, MERGES_PER_POINT)) encodePoint(point);
+  if (key > timeline.newest) {
+    timeline.newest = key;
+    for (const [other, point] of timeline.points) if (!point.isPacked && other < key - OPEN_POINTS) encodePoint(point);
+  }
+  if (timeline.points.size <= timeline.pointsMax) return made;
+  while (timeline.points.size > timeline.pointsMax) doubleStep(timeline);
+  return pointAt(timeline, atMs);
+}
+
+/** Adds one window's data for a metric and group. */
+export function addToTimeline(timeline: Timeline, startMs: number, metric: string, group: string, data: SeriesData): void {
+  if (data.kind === 'gauge') return;
+  const key = rollupKey(metric, group);
+  if (!timeline.rollups.has(key)) {
+    if (timeline.rollups.size >= timeline.rollupsMax) {
+      timeline.rollupsRefused += 1;
+      return;
+    }
+    timeline.rollups.add(key);
+  }
+  addCell(pointAt(timeline, startMs), key, data);
+}
+
+/** Adds the errors of one cause, in addition to the total that `addToTimeline` counts. */
+export function addCauseToTimeline(timeline: Timeline, startMs: number, { side, group, cause, count }: Omit<ErrorCount, 'example'>): void {
+  const keyOf = (name: string): string => `\u001f${side}\u001f${group}\u001f${name}`;
+  const isFull = !timeline.causes.has(keyOf(cause)) && timeline.causes.size >= TIMELINE_LIMITS.causesMax;
+  const key = keyOf(isFull ? 'other' : cause);
+  timeline.causes.add(key);
+  addCell(pointAt(timeline, startMs), key, { kind: 'counter', sum: count });
+}
+
+/**
+ * Adds a window's load. Events count at the window's start, and levels over its duration. Times are rounded to whole
+ * milliseconds, so that sums are exact.
+ */
+export function addLoadToTimeline(timeline: Timeline, startMs: number, durationMs: number, load: GroupLoad): void {
+  const from = Math.round(startMs);
+  const to = from + Math.min(Math.round(durationMs), 60_000);
+  const events = loadCell(pointAt(timeline, from), load.group);
+  events.started += load.started;
+  events.finished += load.finished;
+  events.failed += load.failed;
+  for (let at = from; at < to; ) {
+    const cell = loadCell(pointAt(timeline, at), load.group);
+    const stepMs = 1000 * timeline.stepS;
+    const next = Math.min(to, (Math.floor(at / stepMs) + 1) * stepMs);
+    cell.ownedMs += load.owned * (next - at);
+    cell.activeMs += load.active * (next - at);
+    at = next;
+  }
+}

@@ -1,0 +1,62 @@
+// The timeline data that only the fault impact needs: sessions by group, meetings, and a few sums by region. These
+// cells are not listed in the rollups, so charts and summaries do not see them. All sums are integers, so the order of
+// windows does not matter.
+
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import { meetingsOfRow, mergeMeetingBits, SESSION_ROW } from '../../stats/session-rows.ts';
+import type { Series, SeriesData, Window } from '../../stats/stats-types.ts';
+import { addCell, pointAt, rollupKey, type Timeline } from './timeline.ts';
+
+/** A group with sessions needs six traces, and a region about as many. */
+const TRACES_MAX = 1000;
+
+/** Takes the place of a group name in a key. */
+export const regionScope = (region: string): string => `\u001e${region}`;
+
+/** The key for a region's errors with the cause `cut`. No metric can have this name. */
+export const CUTS = '\u001ecuts';
+
+function addTrace(timeline: Timeline, startMs: number, key: string, data: SeriesData): void {
+  if (timeline.traces.size < TRACES_MAX) timeline.traces.add(key);
+  if (timeline.traces.has(key)) addCell(pointAt(timeline, startMs), key, data);
+  else timeline.rollupsRefused += 1;
+}
+
+/** A gauge is stored as its value multiplied by milliseconds. */
+export function traceSession(timeline: Timeline, { startMs, durationMs }: Window, series: Series): void {
+  const { metric, tags, data } = series;
+  const key = rollupKey(metric, tags.group ?? '');
+  if (metric === SESSION_ROW.meetings) {
+    const point = pointAt(timeline, startMs);
+    point.meetings = mergeMeetingBits(point.meetings, meetingsOfRow(series));
+  } else if (data.kind !== 'gauge') addTrace(timeline, startMs, key, data);
+  else if (data.last > 0) traceLevel(timeline, key, data.last, Math.round(startMs), Math.round(startMs + Math.min(durationMs, 60_000)));
+}
+
+function traceLevel(timeline: Timeline, key: string, level: number, fromMs: number, toMs: number): void {
+  for (let atMs = fromMs; atMs < toMs; ) {
+    const nextMs = Math.min(toMs, (Math.floor(atMs / 1000) + 1) * 1000);
+    addTrace(timeline, atMs, key, { kind: 'counter', sum: level * (nextMs - atMs) });
+    atMs = nextMs;
+  }
+}
+
+/**
+ * Keeps only the mean of a trend, as a rate of thousandths, because histograms by region and second would be larger
+ * than all other data.
+ */
+export function traceRegion(timeline: Timeline, region: string, window: Window, counts: (group: string | undefined) => boolean): void {
+  const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
+  for (const { group, active } of window.load) if (counts(group)) add(METRIC.active, { kind: 'counter', sum: active });
+  for (const { group, side, cause, count } of window.errors) {
+    if (side !== 'target' || !counts(group)) continue;
+    add(METRIC.errors, { kind: 'counter', sum: count });
+    if (cause === CONNECTION_CUT.cause) add(CUTS, { kind: 'counter', sum: count });
+  }
+  for (const { metric, tags, data } of window.series) {
+    if (!counts(tags.group)) continue;
+    add(metric, data.kind === 'trend' ? { kind: 'rate', pass: Math.round(data.sum * UNITS_PER_VALUE), total: data.count } : data);
+  }
+}

@@ -1,0 +1,111 @@
+// Builds the analysis of a run (results/schemas/analysis-types.ts) from its aggregate, the data of metric sources, and user annotations. It
+// covers the time from T0 to the end of the load. Data outside that range comes from swarm formation or from a wrong
+// clock.
+
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { valueAtPercentile } from '../../stats/histogram.ts';
+import { hasGapsOnSurvivors } from '../summary/missing-load.ts';
+import { latencyMetrics } from '../aggregate/locations.ts';
+import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+import type { TypeMetrics } from '../../stats/stats-types.ts';
+import type { MetricSummary, Summary } from '../schemas/summary-types.ts';
+import { ALL_GROUPS } from '../aggregate/timeline-merged.ts';
+import { heatColumns, type PlannedAt, type TimelineRange, timelineKeys, timelineReport } from '../summary/timeline-report.ts';
+import { changesOf, markersOf } from './changes.ts';
+import type { RequestMedians } from './change-requests.ts';
+import { failuresOf, generatorSeriesOf, taintedPeriodsOf, type WindowDetails } from './details.ts';
+import { meetingsOf } from './meetings.ts';
+import { hasClockProblems, missingOf, type RunForAnalysis } from './missing.ts';
+import { qualityOf } from './quality.ts';
+import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reproduction } from '../schemas/analysis-types.ts';
+
+export interface AnalyzedRun extends RunForAnalysis {
+  /** Reads the stored curve of planned load; null if none was stored. */
+  readonly plannedAt: PlannedAt | null;
+  /** The period from T0 until the last endpoint had left. */
+  readonly stretch: TimelineRange;
+  readonly types: readonly TypeMetrics[];
+  readonly requests?: RequestMedians | undefined;
+  readonly reproduction: Reproduction;
+  /** Values that the analysis must not show. */
+  readonly secrets: readonly string[];
+  /** Used if the summary has no targets, as in runs of older versions. */
+  readonly targets?: readonly string[];
+}
+
+/** Returns the deciles, and then eight steps for each additional nine for as long as a sample lies beyond it. */
+function percentilesFor(count: number): number[] {
+  const percentiles = [0, 1, 5, 10, 20, 30, 40, 50, 60, 70, 75, 80, 85, 90];
+  for (let scale = 1; scale * count >= 10; scale /= 10) {
+    const tails = [7.5, 6, 5, 4, 3, 2, 1.5, 1].map((tail) => tail * scale).filter((tail) => tail * count >= 100);
+    percentiles.push(...tails.map((tail) => Number((100 - tail).toFixed(12))));
+  }
+  return [...percentiles, 100];
+}
+
+/** Returns the overall series of each metric, without those by tag. */
+const metricsOf = ({ categories }: Summary): MetricSummary[] =>
+  categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0);
+
+/** The main latency of a phone is its registration, which not every phone performs. Call setup matters as much, so it is included too. */
+function heatMetrics({ types, summary }: AnalyzedRun): string[] {
+  const setups = metricsOf(summary).flatMap(({ metric }) => (metric.endsWith('_call_setup') ? metric : []));
+  return [...new Set([...latencyMetrics(types), ...setups])];
+}
+
+function spectraOf({ summary, aggregate }: RunForAnalysis): PercentileDistribution[] {
+  const trends = metricsOf(summary).filter(({ kind }) => kind === 'trend');
+  return trends.flatMap(({ metric, unit, groups }) =>
+    [ALL_GROUPS, ...groups.map(({ group }) => group)].flatMap((group) => {
+      const selected = selectMetric(aggregate, metric, group === ALL_GROUPS ? {} : { group });
+      if (selected?.kind !== 'trend') return [];
+      const { histogram } = selected;
+      const percentiles = percentilesFor(histogram.count);
+      return {
+        metric,
+        group,
+        unit,
+        count: histogram.count,
+        percentiles,
+        values: percentiles.map((each) => valueAtPercentile(histogram, each)),
+      };
+    }),
+  );
+}
+
+const withTargets = ({ summary, targets }: AnalyzedRun): Summary =>
+  targets === undefined ? summary : { ...summary, run: { targets, ...summary.run } };
+
+export function analyzeRun(
+  run: AnalyzedRun,
+  details: WindowDetails,
+  sources: readonly MetricSourceData[] = [],
+  annotations: readonly Marker[] = [],
+): Analysis {
+  const { aggregate, t0SwarmMs, stretch, requests } = run;
+  const hide = createRunRedactor(run.summary, run.secrets);
+  const summary = redactStrings(withTargets(run), hide);
+  const isLoadUnknown = hasClockProblems(run.flaws) || hasGapsOnSurvivors(summary.integrity.gaps, summary.nodes);
+  const timeline = timelineReport(aggregate, t0SwarmMs, stretch, run.plannedAt);
+  const keys = timelineKeys(aggregate, t0SwarmMs, stretch);
+  const meetingBits = keys.map((key) => aggregate.timeline.points.get(key)?.meetings);
+  const markers = [...markersOf(summary, timeline), ...annotations, ...sources.flatMap((source) => source.markers)];
+  markers.sort((left, right) => left.atMs - right.atMs);
+  return {
+    analysisVersion: 1,
+    summary,
+    timeline,
+    heat: heatColumns(aggregate, heatMetrics(run), t0SwarmMs, stretch),
+    spectra: spectraOf(run),
+    changes: changesOf(summary, timeline, markers, { requests, isLoadUnknown }).map((change) => ({ ...change, what: hide(change.what) })),
+    markers,
+    missing: missingOf(run),
+    sources,
+    failures: failuresOf(summary, aggregate, details),
+    quality: qualityOf(metricsOf(summary), aggregate.timeline, keys, t0SwarmMs),
+    meetings: meetingsOf({ summary, timeline, points: meetingBits, details, t0SwarmMs }),
+    tainted: taintedPeriodsOf(summary, aggregate, t0SwarmMs),
+    generator: generatorSeriesOf(details, keys, aggregate.timeline.stepS, timeline.atMs),
+    reproduction: run.reproduction,
+  };
+}

@@ -1,0 +1,78 @@
+// Finds the events to show next to a change: the run's own events, and the corners of the planned load curve
+// (Douglas-Peucker simplification). An event is only reported as near in time, not as the cause.
+
+import type { TimelineReport } from '../schemas/summary-types.ts';
+import { formatCount } from '../../stats/units.ts';
+import type { ChangeDetectionInput } from './change-series.ts';
+import type { Marker } from '../schemas/analysis-types.ts';
+
+/** A curve with more corners is a wave or random arrivals, and some corner would be near every change. */
+const CORNERS_MAX = 40;
+/** Maximum delay between an event and its effect. */
+const LAG_MS_MAX = 30_000;
+/** Distance penalty for ramp steps. A fault or a node loss is the likelier cause, even if a ramp step is somewhat nearer. */
+const RAMP_FARTHER_MS = 10_000;
+
+function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
+  const corners = [0, levels.length - 1];
+  for (let index = 0; index + 1 < corners.length; ) {
+    const from = corners[index]!;
+    const to = corners[index + 1]!;
+    const slope = (levels[to]! - levels[from]!) / (atMs[to]! - atMs[from]!);
+    const off = levels.slice(from, to).map((level, at) => Math.abs(level - levels[from]! - slope * (atMs[from + at]! - atMs[from]!)));
+    const farthest = Math.max(...off);
+    if (farthest > tolerance) corners.splice(index + 1, 0, from + off.indexOf(farthest));
+    else index += 1;
+    if (corners.length > CORNERS_MAX) return [];
+  }
+  return corners;
+}
+
+/** A curve that changes direction often comes from random arrivals, and has the variance of a Poisson count. */
+function toleranceOf(levels: readonly number[]): number {
+  const directions = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
+  const turns = directions.slice(1).filter((way, index) => way !== directions[index]).length;
+  const peak = Math.max(...levels);
+  return Math.max(1, peak / 50, turns > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
+}
+
+/** Returns the steps of the load ramp in time order. */
+export function markersOf({ run }: ChangeDetectionInput, { atMs, stepMs, groups }: TimelineReport): Marker[] {
+  // The stored curve ends with zero, which lowers the last point.
+  const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + 2 * stepMs <= run.durationMs;
+  const times = atMs.filter(isUnderLoad);
+  const markers = groups.flatMap(({ group, planned = [] }) => {
+    const levels = planned.filter(isUnderLoad);
+    if (levels.length < 2) return [];
+    const tolerance = toleranceOf(levels);
+    const corners = cornersOf(levels, times, tolerance);
+    return corners.slice(0, -1).flatMap((corner, index) => {
+      const from = levels[corner]!;
+      const to = levels[corners[index + 1]!]!;
+      const marker = (action: string): Marker => ({
+        atMs: times[corner]! + stepMs / 2,
+        kind: 'ramp',
+        text: `the load of ${group} ${action}`,
+      });
+      if (Math.abs(to - from) > tolerance)
+        return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
+      // A jump counts as one event.
+      return corner - (corners[index - 1] ?? corner) > 2 ? marker(`holds at ${formatCount(to)}`) : [];
+    });
+  });
+  return markers.sort((left, right) => left.atMs - right.atMs);
+}
+
+/** Places each event at the time it happened, which can be before it was recorded. Threshold events are effects, so they are excluded. */
+export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =>
+  events
+    .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
+    .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
+
+/** `blurMs` is the uncertainty of `atMs`. An event after the change counts as three times as far away. */
+export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
+  const distance = (marker: Marker): number =>
+    Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_FARTHER_MS : 0);
+  const near = markers.filter((marker) => marker.atMs <= atMs + blurMs && marker.atMs >= atMs - Math.max(blurMs, LAG_MS_MAX));
+  return near.sort((left, right) => distance(left) - distance(right))[0] ?? null;
+}

@@ -1,0 +1,146 @@
+// Collects the data that the analysis needs from each window and that the aggregate does not keep: the nodes, groups
+// and meetings with errors or poor media, and the generator's health per second. It uses only sums, extremes and
+// unions, so the order of windows does not matter.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../../stats/session-rows.ts';
+import type { GeneratorHealth, MetricUnit, Series, Window } from '../../stats/stats-types.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+import { BYTES_PER_MB } from '../../stats/units.ts';
+import type { ExternalSeries, FailureRow, Failures, TaintedPeriod } from '../schemas/analysis-types.ts';
+
+export interface WindowDetails {
+  readonly errorsByNode: Map<string, { target: number; generator: number }>;
+  /** One bit for each meeting in which the node or group had an error. */
+  readonly hitByNode: Map<string, bigint>;
+  readonly hitByGroup: Map<string, bigint>;
+  /** The same for poor media. */
+  readonly poorByNode: Map<string, bigint>;
+  readonly poorByGroup: Map<string, bigint>;
+  /** The lowest poor score and the start of the first window that had it, keyed by `lowestKey`. */
+  readonly lowest: Map<string, { readonly score: number; readonly startMs: number }>;
+  /** The maximum of each value in HEALTH, keyed by second of swarm time. */
+  readonly health: Map<number, number[]>;
+}
+
+const HEALTH: readonly { name: string; unit: MetricUnit; read: (health: GeneratorHealth) => number }[] = [
+  { name: 'cores in use', unit: 'count', read: ({ cpuCores }) => cpuCores },
+  { name: 'memory', unit: 'bytes', read: ({ memoryMb }) => memoryMb * BYTES_PER_MB },
+  { name: 'event-loop delay', unit: 'ms', read: ({ loopDelayMsMax }) => loopDelayMsMax },
+  { name: 'lateness p99', unit: 'ms', read: ({ latenessMsP99 }) => latenessMsP99 },
+];
+
+export const createWindowDetails = (): WindowDetails => ({
+  errorsByNode: new Map(),
+  hitByNode: new Map(),
+  hitByGroup: new Map(),
+  poorByNode: new Map(),
+  poorByGroup: new Map(),
+  lowest: new Map(),
+  health: new Map(),
+});
+
+export const lowestKey = (meeting: number, media: ScoredMedia): string => `${meeting} ${media}`;
+
+function addBits(byName: Map<string, bigint>, name: string, bits: bigint): void {
+  if (bits !== 0n) byName.set(name, (byName.get(name) ?? 0n) | bits);
+}
+
+function addMeetings(details: WindowDetails, node: string, startMs: number, row: Series): void {
+  const { hit, poor } = meetingsOfRow(row);
+  const { group = '' } = row.tags;
+  addBits(details.hitByNode, node, hit);
+  addBits(details.hitByGroup, group, hit);
+  if (poor === 0n) return;
+  addBits(details.poorByNode, node, poor);
+  addBits(details.poorByGroup, group, poor);
+  for (const { meeting, media, score } of scoresOfRow(row)) {
+    const key = lowestKey(meeting, media);
+    const known = details.lowest.get(key);
+    if (known === undefined || (score - known.score || startMs - known.startMs) < 0) details.lowest.set(key, { score, startMs });
+  }
+}
+
+export function addWindowDetails(details: WindowDetails, node: string, window: Window): void {
+  const { errorsByNode, health } = details;
+  for (const { side, count } of window.errors) {
+    const errors = errorsByNode.get(node) ?? { target: 0, generator: 0 };
+    errors[side] += count;
+    errorsByNode.set(node, errors);
+  }
+  for (const series of window.series) if (series.metric === SESSION_ROW.meetings) addMeetings(details, node, window.startMs, series);
+  if (window.load.length === 0) return;
+  const second = Math.floor(window.startMs / 1000);
+  const known = health.get(second);
+  const highest = HEALTH.map(({ read }, index) => Math.max(known?.[index] ?? 0, read(window.health)));
+  health.set(second, highest);
+}
+
+/** Returns the sorted display names of the given nodes. */
+export function nodeNamesOf({ nodes }: Summary, ids: ReadonlySet<string>): string[] {
+  return nodes.flatMap(({ node, name }) => (ids.has(node) ? name : [])).sort();
+}
+
+function ranked<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf: (part: T) => string | undefined): FailureRow[] {
+  const rows = [...Map.groupBy(parts, (part) => nameOf(part) || 'unknown')].map(([name, same]) => ({
+    name,
+    target: same.reduce((sum, { target }) => sum + target, 0),
+    generator: same.reduce((sum, { generator }) => sum + generator, 0),
+  }));
+  return rows.sort((left, right) => right.target + right.generator - left.target - left.generator || (left.name < right.name ? -1 : 1));
+}
+
+export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { errorsByNode }: WindowDetails): Failures {
+  const causes = [...errors.values()].map(({ cause, group, side, count }) => ({ cause, group, target: 0, generator: 0, [side]: count }));
+  const places = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
+  return {
+    byCause: ranked(causes, ({ cause }) => cause),
+    byType: ranked(causes, ({ group }) => load.groups.find((each) => each.group === group)?.type),
+    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? ranked(places, ({ node }) => node?.labels.region) : [],
+    byNode: ranked(places, ({ node }) => node?.name),
+  };
+}
+
+/** `keys` are the points of the timeline. */
+export function generatorSeriesOf(
+  { health }: WindowDetails,
+  keys: readonly number[],
+  stepS: number,
+  atMs: readonly number[],
+): ExternalSeries[] {
+  const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
+  return HEALTH.map(({ name, unit }, index) => {
+    const values = keys.map((key) => byPoint.get(key)?.reduce((most, [, highest]) => Math.max(most, highest[index] ?? 0), 0) ?? null);
+    return { name, tags: {}, unit, atMs, values };
+  });
+}
+
+/** Sorts the items and groups them into clusters in which neighbors are at most `apart` from each other. */
+export function clustersOf<T>(
+  items: readonly T[],
+  positionOf: (item: T) => number,
+  apart: number,
+): { from: number; to: number; items: T[] }[] {
+  const rows: { from: number; to: number; items: T[] }[] = [];
+  for (const item of items.toSorted((left, right) => positionOf(left) - positionOf(right))) {
+    const [place, last] = [positionOf(item), rows.at(-1)];
+    if (last === undefined || place - last.to > apart) rows.push({ from: place, to: place, items: [item] });
+    else {
+      last.to = place;
+      last.items.push(item);
+    }
+  }
+  return rows;
+}
+
+export function taintedPeriodsOf(summary: Summary, { tainted, timeline }: Aggregate, t0SwarmMs: number): TaintedPeriod[] {
+  if (summary.run.durationMs === 0) return [];
+  const sinceStart = tainted.filter(({ startMs }) => startMs + 1000 > t0SwarmMs);
+  return clustersOf(sinceStart, ({ startMs }) => Math.round(startMs - t0SwarmMs), 1500 * timeline.stepS).map(({ from, to, items }) => ({
+    fromMs: from,
+    toMs: to + 1000,
+    windows: items.length,
+    nodes: nodeNamesOf(summary, new Set(items.map(({ node }) => node))),
+    reasons: [...new Set(items.flatMap(({ reasons }) => reasons))].sort(),
+  }));
+}

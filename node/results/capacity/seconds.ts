@@ -1,0 +1,141 @@
+// Converts the windows of one capacity search step into per-second values for the whole swarm, and evaluates thresholds
+// on them with the same code as a run. Windows of different nodes need not be aligned, so each contributes to a second
+// in proportion to its overlap.
+
+import type { NodeId } from '../../core/messages.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../aggregate/request-tally.ts';
+import type { MetricDeclaration, RequestRows, Window } from '../../stats/stats-types.ts';
+import { evaluateThresholds } from '../summary/threshold-eval.ts';
+import { satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
+import type { EvaluatedThreshold, SwarmSecond } from './types.ts';
+
+export interface NodeWindow {
+  readonly node: NodeId;
+  readonly window: Window;
+}
+
+/** Fraction of one node's second that may be missing. */
+const MISSING_FRACTION_MAX = 0.25;
+const PLAN_METRICS = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.costPerHour, ...FAULT_METRICS.map(({ name }) => name)]);
+
+/** Excludes thresholds on faults, cost or the size of the load. Also excludes minimum counts, which fail when the load is too low. */
+export function isCapacityThreshold({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
+  const isAmount = aggregation.name === 'count' || metricsNamed(metric, metrics)[0]?.kind === 'counter';
+  return !PLAN_METRICS.has(metric) && (!isAmount || satisfiesThreshold(operator, 0, limit));
+}
+
+function requestsIn({ series }: Window, rules: RequestRules): { good: number; answered: number; sumMs: number } {
+  const kinds = new Map<RequestRows, RequestSums & { answered: number }>();
+  let sumMs = 0;
+  for (const { metric, tags, data } of series) {
+    for (const rule of rules.get(metric) ?? []) {
+      if (data.kind === 'gauge' || requestName(rule, tags) === null) continue;
+      const sums = kinds.get(rule.rows) ?? { answered: 0, counted: 0, judged: 0, failed: 0 };
+      kinds.set(rule.rows, sums);
+      if (data.kind === 'trend') {
+        sums.answered += data.count;
+        sumMs += data.sum;
+      } else addSums(sums, rule.part, data);
+    }
+  }
+  const all = [...kinds.values()];
+  const good = sum(all.map((sums) => requestCount(sums.answered, sums) - sums.failed));
+  return { good, answered: sum(all.map(({ answered }) => answered)), sumMs };
+}
+
+export interface SecondAggregationConfig {
+  readonly rules: RequestRules;
+  /** Groups without an arrival rate. In the other groups, an endpoint is expected to leave when it finishes. */
+  readonly userGroups: ReadonlySet<string>;
+}
+
+/** Aggregates the second that starts at `fromMs` (swarm time) over the nodes that generate load. */
+export function aggregateSecond(
+  windows: readonly NodeWindow[],
+  nodes: ReadonlySet<NodeId>,
+  fromMs: number,
+  config: SecondAggregationConfig,
+): SwarmSecond {
+  const { rules, userGroups } = config;
+  const parts = windows.flatMap(({ node, window }) => {
+    const insideMs = Math.min(fromMs + 1000, window.startMs + window.durationMs) - Math.max(fromMs, window.startMs);
+    return insideMs > 0 && nodes.has(node) ? [{ ...window, ...requestsIn(window, rules), insideMs }] : [];
+  });
+  type Read = (part: (typeof parts)[number]) => number;
+  const amount = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / part.durationMs));
+  const level = (read: Read): number => sum(parts.map((part) => (read(part) * part.insideMs) / 1000));
+  const answered = amount((part) => part.answered);
+  const tainted = parts.flatMap(({ health, errors }) => [
+    ...health.tainted,
+    ...errors.filter(({ side }) => side === 'generator').map(({ cause }) => cause),
+  ]);
+  if (level(() => 1) < nodes.size - MISSING_FRACTION_MAX) tainted.push('measurements are missing');
+  return {
+    throughputPerS: amount(({ good }) => good),
+    latencyMs: answered === 0 ? null : amount(({ sumMs }) => sumMs) / answered,
+    active: level(({ load }) => sum(load.map(({ active }) => active))),
+    started: amount(({ load }) => sum(load.map(({ started }) => started))),
+    failed: amount(({ load }) => sum(load.map(({ group, failed }) => (userGroups.has(group) ? failed : 0)))),
+    absent: level(({ load }) => sum(load.map(({ group, owned, active }) => (userGroups.has(group) ? Math.max(0, owned - active) : 0)))),
+    cpuCores: level(({ health }) => health.cpuCores),
+    tainted,
+  };
+}
+
+export interface CapacityCriteria {
+  readonly thresholds: readonly Threshold[];
+  readonly metrics: readonly MetricDeclaration[];
+}
+
+/** Maps each rate that records a successful call only at its end to the metric that counts the same calls at their start. */
+const START_METRICS = new Map([
+  ['call_failed', 'calls'],
+  ['sip_call_failed', 'sip_calls'],
+  ['h323_call_failed', 'h323_calls'],
+  ['webrtc_dropped', 'webrtc_join_failed'],
+]);
+
+/** Adds the sample count to the result for a rate. A call that has started and not failed counts as successful. */
+function withSamples(
+  result: EvaluatedThreshold,
+  { metric, tags, operator }: Threshold,
+  aggregate: Aggregate,
+  { metrics }: CapacityCriteria,
+): EvaluatedThreshold {
+  if (metricsNamed(metric, metrics)[0]?.kind !== 'rate') return result;
+  const countsOf = (name: string): { pass: number; total: number } => {
+    const found = selectMetric(aggregate, name, tags, recordedNames(name, metrics));
+    return found?.kind === 'rate' ? found : { pass: 0, total: found?.kind === 'counter' ? found.sum : 0 };
+  };
+  const { pass, total } = countsOf(metric);
+  const samples = Math.max(total, countsOf(START_METRICS.get(metric) ?? metric).total);
+  if (samples === 0) return result;
+  return {
+    ...result,
+    samples,
+    observed: pass / samples,
+    state: satisfiesThreshold(operator, pass / samples, result.limit) ? 'pass' : 'fail',
+  };
+}
+
+/** Evaluates the thresholds on the windows whose midpoint lies in this range of swarm time. */
+export function evaluateInterval(
+  windows: readonly NodeWindow[],
+  criteria: CapacityCriteria,
+  fromMs: number,
+  untilMs: number,
+): EvaluatedThreshold[] {
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (const { node, window } of windows) {
+    const middleMs = window.startMs + window.durationMs / 2;
+    if (middleMs >= fromMs && middleMs < untilMs) addWindowToAggregate(aggregate, node, window);
+  }
+  const results = evaluateThresholds(aggregate, criteria.thresholds, { elapsedMs: untilMs - fromMs, metrics: criteria.metrics });
+  return results.map((result, at) => withSamples(result, criteria.thresholds[at]!, aggregate, criteria));
+}

@@ -1,0 +1,41 @@
+// Detects confounders of a significant latency difference: the times are those of failures, come from a single moment,
+// or were measured by a generator that lagged in one run. Such a difference is reported as "cannot tell", with the
+// reason as a note. Budgets ignore confounders.
+
+import type { StatisticEstimate } from './sampling-error.ts';
+import type { ConfidenceInterval } from './interval.ts';
+import { LATENESS_KEY, type RunProfile, SINGLE_MOMENT, statisticKey } from './profile.ts';
+import { formatMs } from '../../stats/units.ts';
+
+interface Side {
+  readonly figure: StatisticEstimate;
+  readonly profile: RunProfile | null;
+  /** Failure rate of the requests that these latencies belong to. */
+  readonly failedShare: number;
+}
+
+/** Minimum excess of the failure rate in the faster run. An improvement is discounted sooner than a regression. */
+const FAILED_MORE = { better: 0.05, worse: 0.5 };
+const NAMES_SHOWN = 3;
+
+/** Returns null if there is no confounder. The interval must exclude zero. */
+export function confounderOf(subject: string, first: Side, second: Side, { low, high }: ConfidenceInterval): string | null {
+  const [fast, slow] = low > 0 ? [first, second] : [second, first];
+  if (fast.failedShare - slow.failedShare >= FAILED_MORE[low > 0 ? 'worse' : 'better'])
+    return 'more requests failed in the faster run, and failures can be fast';
+  if ([first, second].every(({ profile }) => profile?.[statisticKey(subject, SINGLE_MOMENT)] !== undefined))
+    return 'samples from a single moment count as one; use a ramp to spread them out';
+  const [fastMs, slowMs] = [fast, slow].map(({ profile }) => profile?.[LATENESS_KEY]?.value);
+  // The lateness must explain the lower confidence bound of the change, and half of the measured change.
+  const neededMs = Math.max(low, -high, (slow.figure.value - fast.figure.value) / 2);
+  if (fastMs === undefined || slowMs === undefined || slowMs - fastMs < neededMs) return null;
+  return `the load generator lagged more in the slower run (p99 ${formatMs(slowMs)} against ${formatMs(fastMs)} in an average second), which could explain it; run it on a less busy machine`;
+}
+
+/** Returns one note for each confounder. */
+export const confounderNotes = (doubted: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
+  [...Map.groupBy(doubted, ({ doubt }) => doubt)].map(([doubt, figures]) => {
+    const names = [...new Set(figures.map(({ name }) => name))];
+    const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
+    return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${more} differ, but ${doubt}`;
+  });

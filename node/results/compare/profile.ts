@@ -1,0 +1,239 @@
+// Builds the profile of a run: the data that a comparison needs from its windows, small enough to store as a baseline.
+// It holds each statistic of each metric and request, and the influence of each of 24 time blocks on it. For a
+// percentile, the influence is the change when the block is left out (block jackknife: Künsch, Annals of Statistics 17,
+// 1989); for means and rates it is computed directly. The statistic of a gauge is its sum over nodes, averaged over the
+// time of the load.
+
+import {
+  countEstimate,
+  exactEstimate,
+  histogramPoints,
+  meanEstimate,
+  percentileEstimate,
+  proportionEstimate,
+  type StatisticEstimate,
+} from './sampling-error.ts';
+import type { BlockEstimate } from './interval.ts';
+import { createHistogram, forEachCount, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { sum } from '../../stats/numbers.ts';
+import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
+import { seriesLabel } from '../../stats/series.ts';
+import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
+import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+
+/** This number is part of the baseline format. */
+export const PROFILE_BLOCKS = 24;
+/** Allows at least five points per block. Series beyond `rollupsMax` are compared by their counts. */
+const LIMITS = { pointsMax: 10 * PROFILE_BLOCKS, rollupsMax: 1000 };
+/** Tags for which a summary has separate rows. */
+const LINE_TAGS = ['group', 'check', 'media'];
+const PARTS = ['latency', 'count', 'failed', 'passed'] as const;
+const PART_OF_KIND = { trend: 'latency', counter: 'count', rate: 'failed', gauge: 'level' } as const;
+/** One moment can span the boundary between two points. */
+const MOMENT_POINTS = 2;
+
+/** The profile key of the generator's lateness: the p99 of a window, averaged over the run. It is stored in baselines. */
+export const LATENESS_KEY = 'generator lateness';
+/** The statistic of a subject whose latency samples all come from one moment. Its value is the sample count. It is stored in baselines. */
+export const SINGLE_MOMENT = 'at once';
+
+/** Keyed by `statisticKey`. */
+export type RunProfile = Readonly<Record<string, BlockEstimate>>;
+
+/** `subject` is a request, or a metric as `seriesLabel` formats it. `statistic` is, for example, `p95`, `avg`, `per s` or `share`. */
+export const statisticKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
+export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
+
+type Blocks = readonly (readonly Pick<TimelinePoint, 'cells'>[])[];
+type Named = readonly [statistic: string, figure: BlockEstimate];
+
+const short = (value: number): number => Number(value.toPrecision(4));
+
+function ratioEstimate(figure: StatisticEstimate, parts: readonly number[], wholes: readonly number[]): BlockEstimate {
+  const whole = sum(wholes);
+  const mean = sum(parts) / whole;
+  return {
+    ...figure,
+    pulls: parts.map((part, block) => short((part - mean * wholes[block]!) / whole)),
+    curve: parts.map((part, block) => (wholes[block] === 0 ? null : short(part / wholes[block]!))),
+  };
+}
+
+/** Returns the values in ascending order, with their counts. */
+function countsOf(histogram: Histogram): Map<number, number> {
+  const counts = new Map<number, number>();
+  forEachCount(histogram, (units, count) => void counts.set(units, (counts.get(units) ?? 0) + count));
+  return counts;
+}
+
+/** Returns the given percentiles (in ascending order) of all values except those in `without`. */
+function percentilesWithout(all: ReadonlyMap<number, number>, count: number, without: Histogram, percentiles: readonly number[]): number[] {
+  const left = countsOf(without);
+  const ranks = percentiles.map((percentile) => (percentile / 100) * (count - without.count));
+  const found: number[] = [];
+  let seen = 0;
+  for (const [units, times] of all) {
+    seen += times - (left.get(units) ?? 0);
+    while (found.length < ranks.length && seen >= ranks[found.length]!) found.push(units / UNITS_PER_VALUE);
+  }
+  return found;
+}
+
+function trendEstimates(tallies: readonly RequestTally[], percentiles: readonly number[]): Named[] {
+  const blocks = tallies.map(({ latency }) => latency);
+  // An event that happens at only one moment, such as all endpoints joining, has no course over time.
+  if (blocks.filter(({ count }) => count > 0).length < 2) return [];
+  const whole = createHistogram();
+  for (const block of blocks) mergeHistograms(whole, block);
+  const points = histogramPoints(whole);
+  const all = countsOf(whole);
+  const [full, ...others] = [createHistogram(), ...blocks].map((block) => percentilesWithout(all, whole.count, block, percentiles));
+  const sums = blocks.map(({ sumUnits }) => sumUnits / UNITS_PER_VALUE);
+  const counts = blocks.map(({ count }) => count);
+  const estimates = percentiles.map((percentile, index): Named => {
+    const pulls = others.map((values, block) => short((full![index]! - values[index]!) * (1 - counts[block]! / whole.count)));
+    const curve = blocks.map((block) => (block.count === 0 ? null : short(valueAtPercentile(block, percentile))));
+    return [`p${percentile}`, { ...percentileEstimate(points, whole.count, percentile), pulls, curve }];
+  });
+  return [...estimates, ['avg', ratioEstimate(meanEstimate(points, whole.count, sum(sums) / whole.count), sums, counts)]];
+}
+
+function proportionEstimates(tallies: readonly RequestTally[], wholes: readonly number[]): Named[] {
+  const parts = tallies.map(({ failed }) => failed);
+  const whole = sum(wholes);
+  return whole === 0 ? [] : [['share', ratioEstimate(proportionEstimate(Math.min(sum(parts), whole), whole), parts, wholes)]];
+}
+
+function tallyOf(points: Blocks[number], subject: string): RequestTally {
+  const tally = createRequestTally();
+  for (const part of PARTS) {
+    for (const { cells } of points) {
+      const cell = cells.get(rollupKey(subject, part));
+      if (cell?.kind === 'trend') addTrendCell(tally.latency, cell);
+      else if (cell !== undefined) addSums(tally, part, cell);
+    }
+  }
+  return tally;
+}
+
+/**
+ * Returns the points within the load, including empty ones. Nodes also report before and after the load. Windows start
+ * anywhere within a second, so the outermost points, which can be partial, are excluded.
+ */
+function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs: number): Blocks {
+  const first = Math.ceil(t0SwarmMs / 1000 / stepS) + 1;
+  const count = Math.floor((t0SwarmMs + durationMs) / 1000 / stepS) - 1 - first;
+  const blocks = Array.from({ length: PROFILE_BLOCKS }, (): Pick<TimelinePoint, 'cells'>[] => []);
+  for (let index = 0; index < count; index++)
+    blocks[Math.floor(((index + 0.5) * PROFILE_BLOCKS) / count)]!.push(points.get(first + index) ?? { cells: new Map() });
+  return blocks;
+}
+
+function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loaded: Blocks, stepS: number): RunProfile {
+  const profile: Record<string, BlockEstimate> = {};
+  const seconds = loaded.map(({ length }) => length * stepS);
+  const rateEstimates = (subject: string, tallies: readonly RequestTally[], countOf: (tally: RequestTally) => number): Named[] => {
+    const total = sum(tallies.map(countOf));
+    const counts = total === 0 ? [] : loaded.map((points) => countOf(tallyOf(points, subject)));
+    return sum(counts) > 0 ? [['per s', ratioEstimate(countEstimate(total, 1000 / run.durationMs), counts, seconds)]] : [];
+  };
+  const momentEstimates = (subject: string, tallies: readonly RequestTally[]): Named[] => {
+    const { length } = blocks.flat().filter(({ cells }) => cells.has(rollupKey(subject, 'latency')));
+    const curve = tallies.map(({ latency }) => latency.count);
+    return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
+  };
+  const keep = (subject: string, estimates: readonly Named[]): void => {
+    for (const [statistic, figure] of estimates) profile[statisticKey(subject, statistic)] = figure;
+  };
+  for (const { metric, tags, groups, values } of categories.flatMap(({ metrics }) => metrics)) {
+    for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((each) => seriesLabel(metric, each))) {
+      const tallies = blocks.map((points) => tallyOf(points, subject));
+      const judged = tallies.map((tally) => tally.judged);
+      keep(subject, trendEstimates(tallies, 'low' in values ? [5, 50, 90, 95, 99] : [50, 90, 95, 99]));
+      keep(subject, [
+        ...momentEstimates(subject, tallies),
+        ...rateEstimates(subject, tallies, ({ counted }) => counted),
+        ...proportionEstimates(tallies, judged),
+      ]);
+    }
+  }
+  for (const row of requests?.rows.filter(({ group }) => group === null) ?? []) {
+    const subject = requestSubject(row);
+    const tallies = blocks.map((points) => tallyOf(points, subject));
+    const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
+    const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
+    keep(subject, [
+      ...trendEstimates(tallies, [50, 95, 99]),
+      ...momentEstimates(subject, tallies),
+      ...rateEstimates(subject, tallies, countOf),
+    ]);
+    // Failures that began after the rollup limit was reached are only in the summary.
+    if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, proportionEstimates(tallies, judged));
+  }
+  return profile;
+}
+
+function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): RunProfile {
+  const profile: Record<string, BlockEstimate> = {};
+  const sumsOf = (subject: string, part: string): number[][] =>
+    loaded.map((points) =>
+      points.map(({ cells }) => cells.get(rollupKey(subject, part))).flatMap((cell) => (cell?.kind === 'counter' ? cell.sum : [])),
+    );
+  const keep = (key: string, subject: string, wholes: readonly number[]): void => {
+    const areas = sumsOf(subject, PART_OF_KIND.gauge);
+    if (areas.flat().length > 0) profile[key] = ratioEstimate(exactEstimate(sum(areas.flat()) / sum(wholes)), areas.map(sum), wholes);
+  };
+  const seconds = loaded.map(({ length }) => length * stepS);
+  for (const { metric, tags } of categories.flatMap(({ metrics }) => metrics).filter(({ kind }) => kind === 'gauge')) {
+    const subject = seriesLabel(metric, tags);
+    keep(statisticKey(subject, 'avg'), subject, seconds);
+  }
+  keep(LATENESS_KEY, LATENESS_KEY, sumsOf(LATENESS_KEY, PART_OF_KIND.counter).map(sum));
+  return profile;
+}
+
+export interface Profiler {
+  /** The data added so far, from which another profiler can continue. */
+  readonly state: Timeline;
+  /** Add each counted window once, in any order. */
+  add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
+  /** Returns null for a run that never started. */
+  finish(summary: Summary, t0SwarmMs: number): RunProfile | null;
+}
+
+export function createProfiler(types: readonly TypeMetrics[], timeline = createTimeline(LIMITS)): Profiler {
+  // Endpoint types can share a metric, and only the summary records which type its requests belong to.
+  const rules = types.map((type) => requestRules([type]));
+  const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series): void => {
+    // A gauge value multiplied by its duration can be summed over nodes and over time.
+    const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
+    const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
+    for (const subject of [metric, ...lines]) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
+    for (const rule of rules.flatMap((ofType) => ofType.get(metric) ?? [])) {
+      const name = requestName(rule, tags);
+      if (name !== null) addToTimeline(timeline, startMs, requestSubject({ type: rule.type, name }), rule.part, data);
+    }
+  };
+  return {
+    state: timeline,
+    add({ startMs, durationMs, series, health }) {
+      // A node with nothing scheduled, such as a witness, has no lateness.
+      if (health.latenessMsP99 > 0) {
+        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
+        addToTimeline(timeline, startMs, LATENESS_KEY, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });
+      }
+      for (const one of series) addSeries(startMs, durationMs, one);
+    },
+    finish(summary, t0SwarmMs) {
+      if (summary.run.durationMs <= 0) return null;
+      const blocks = Array.from({ length: PROFILE_BLOCKS }, (): TimelinePoint[] => []);
+      for (const [key, point] of timeline.points) {
+        const share = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
+        blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(share * PROFILE_BLOCKS)))]!.push(point);
+      }
+      const loaded = loadedBlocks(timeline, t0SwarmMs, summary.run.durationMs);
+      return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };
+    },
+  };
+}

@@ -1,0 +1,235 @@
+// Determines which differences between two runs are statistically significant. Each statistic of each request and
+// metric gets a confidence interval (interval.ts) and a verdict. The 5 % significance level applies to all
+// statistics together (Bonferroni), so a run with many requests has no more false positives than one with few. Without
+// windows, the intervals come from sampling-error.ts.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import {
+  countEstimate,
+  exactEstimate,
+  percentileEstimate,
+  percentilePointsOf,
+  proportionEstimate,
+  type StatisticEstimate,
+} from './sampling-error.ts';
+import { confounderNotes, confounderOf } from './confounders.ts';
+import { failureRateEstimate, latencyEstimate } from './statistics.ts';
+import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
+import { type BudgetsInit, IGNORED_MS, IGNORED_RATE, incompletenessOf } from './evaluate.ts';
+import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
+import { type BetterDirection, betterDirectionOf } from '../../stats/direction.ts';
+import { sum } from '../../stats/numbers.ts';
+import { seriesLabel } from '../../stats/series.ts';
+import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
+
+export interface ComparedRun {
+  /** The run's name as the user gave it. */
+  readonly label: string;
+  readonly summary: Summary;
+  /** Null if the run's windows are not available. */
+  readonly profile: RunProfile | null;
+  /** Used for budgets on statistics that a summary lacks. A baseline has no aggregate. */
+  readonly aggregate?: Aggregate;
+}
+
+/** In display order. `changed` means that the value differs, but neither direction is better. */
+export const VERDICTS = ['worse', 'better', 'changed', 'cannot tell', 'same'] as const;
+
+interface Subject {
+  readonly key: string;
+  readonly of: 'request' | 'metric';
+  readonly name: string;
+  readonly statistic: string;
+  readonly unit: MetricUnit;
+}
+
+export const isLeading = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
+
+export interface Difference extends Subject {
+  /** Null if that run has no samples. */
+  readonly first: number | null;
+  readonly second: number | null;
+  readonly interval: ConfidenceInterval | null;
+  readonly method: 'windows' | 'counts';
+  readonly verdict: (typeof VERDICTS)[number];
+}
+
+export interface RunComparisonResult {
+  /** Caveats about the comparison. */
+  readonly notes: readonly string[];
+  /** Regressions come first, and among them the failure rates. */
+  readonly differences: readonly Difference[];
+}
+
+const ALPHA = 0.05;
+/** Matches sampling-error.ts: a one-sided risk of 1 in 160 for a false failure. */
+const GATE_ALPHA = 1 / 80;
+/** Smaller relative changes are ignored, even if they are significant. */
+const CHANGE_MIN = 0.02;
+/** The verdict is `same` if the whole interval lies within this relative change. */
+const SAME_MAX = 0.05;
+/** A shorter run has too few windows to estimate the error from low frequencies. */
+const DURATION_MS_MIN = 10_000;
+/** The spread of fewer samples cannot be estimated. */
+const SAMPLES_MIN = 10;
+const GENERATOR_METRICS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
+
+interface Measured extends Subject {
+  readonly better: BetterDirection;
+  readonly figure: StatisticEstimate;
+  readonly isFew: boolean;
+  readonly subject: string;
+  readonly failedShare: number;
+}
+
+const failedShareOf = (rows: readonly RequestSummary[]): number =>
+  sum(rows.map(({ failed }) => failed)) / Math.max(1, sum(rows.map(({ count }) => count)));
+
+function ofRequest(row: RequestSummary, name: string, seconds: number): Measured[] {
+  const subject = requestSubject(row);
+  const all = { of: 'request', name, subject, isFew: row.count < SAMPLES_MIN, failedShare: failedShareOf([row]) } as const;
+  const one = (statistic: string, unit: MetricUnit, better: BetterDirection, figure: StatisticEstimate | null): Measured[] =>
+    figure === null ? [] : [{ key: statisticKey(subject, statistic), ...all, statistic, unit, better, figure }];
+  return [
+    ...[50, 95, 99].flatMap((percentile) => one(`p${percentile}`, 'ms', 'less', latencyEstimate(row, percentile))),
+    ...one('share', 'percent', 'less', failureRateEstimate(row)),
+    ...one('per s', 'count', null, countEstimate(row.count, 1 / seconds)),
+  ];
+}
+
+/** Returns the time average of a gauge, or undefined if the windows of either run lack it. */
+type LevelOf = (name: string) => StatisticEstimate | undefined;
+
+function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf, failedShare: number): Measured[] {
+  const name = seriesLabel(metric, tags);
+  const better = betterDirectionOf(metric, { kind, unit });
+  const all = { of: 'metric', name, subject: name, failedShare, unit: kind === 'rate' ? 'percent' : unit, better } as const;
+  const isFew = values.kind === 'trend' && values.count < SAMPLES_MIN;
+  const one = (statistic: string, figure: StatisticEstimate): Measured => ({
+    key: statisticKey(name, statistic),
+    ...all,
+    statistic,
+    figure,
+    isFew,
+  });
+  if (GENERATOR_METRICS.includes(metric) || metric.endsWith('_send_lateness')) return [];
+  if (values.kind === 'gauge') {
+    const level = levelOf(name);
+    return [level === undefined ? { ...one('max', exactEstimate(values.max)), isFew: true } : one('avg', level)];
+  }
+  if (values.kind === 'counter') return [one('per s', countEstimate(values.sum, 1 / seconds))];
+  if (values.kind === 'rate') return [one('share', proportionEstimate(values.pass, values.total))];
+  const { low, count } = values;
+  const points = percentilePointsOf(values);
+  return [50, low === undefined ? 95 : 5].map((percentile) => one(`p${percentile}`, percentileEstimate(points, count, percentile)));
+}
+
+function measuredIn(own: ComparedRun, other: ComparedRun): Map<string, Measured> {
+  const { run, requests, categories } = own.summary;
+  const levelOf: LevelOf = (name) => {
+    const key = statisticKey(name, 'avg');
+    return other.profile?.[key] === undefined || shorterMs(own, other) < DURATION_MS_MIN ? undefined : own.profile?.[key];
+  };
+  const seconds = Math.max(run.durationMs, 1) / 1000;
+  const rows = requests?.rows.filter(({ group, type }) => group === null && type !== '') ?? [];
+  const nameOf = ({ name, type }: RequestSummary): string => (rows.some((other) => other.type !== type) ? `${name} (${type})` : name);
+  const all = [
+    ...rows.flatMap((row) => ofRequest(row, nameOf(row), seconds)),
+    ...categories.flatMap(({ category, metrics }) => {
+      const failedShare = failedShareOf(rows.filter(({ type }) => type === category || category === 'endpoints'));
+      return metrics.flatMap((metric) => ofMetric(metric, seconds, levelOf, failedShare));
+    }),
+  ];
+  return new Map(all.map((one) => [one.key, one]));
+}
+
+function verdictOf({ unit, statistic, better, figure }: Measured, first: number, { low, high }: ConfidenceInterval): Difference['verdict'] {
+  const ignored = unit === 'percent' ? IGNORED_RATE : unit === 'ms' ? IGNORED_MS : 0;
+  // A pass rate of 99 % is measured as a failure rate of 1 %.
+  const size = statistic === 'share' ? Math.min(first, 1 - first) : Math.abs(first);
+  const isSignificant = (low > 0 || high < 0) && Math.abs(figure.value - first) >= Math.max(ignored, size * CHANGE_MIN);
+  if (!isSignificant) return Math.max(-low, high) <= Math.max(ignored, size * SAME_MAX) ? 'same' : 'cannot tell';
+  if (better === null) return 'changed';
+  return (better === 'less' ? low > 0 : high < 0) ? 'worse' : 'better';
+}
+
+const shorterMs = (...runs: readonly ComparedRun[]): number => Math.min(...runs.map(({ summary }) => summary.run.durationMs));
+
+function windowIntervals(first: ComparedRun, second: ComparedRun, alpha: number, isGate: boolean): NonNullable<BudgetsInit['intervals']> {
+  const durationMs = shorterMs(first, second);
+  const confidence = confidenceOf(alpha, durationMs);
+  return (key) => {
+    const [before, after] = [first.profile?.[key], second.profile?.[key]];
+    if (before === undefined || after === undefined || durationMs < DURATION_MS_MIN) return null;
+    return confidenceIntervalOf(before, after, { ...confidence, isGate, isRate: key.endsWith(' share') });
+  };
+}
+
+/** Returns the intervals for `evaluateBudgets`. */
+export const gateIntervals = (first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> =>
+  windowIntervals(first, second, GATE_ALPHA, true);
+
+/** Returns a note if the runs belong to different scenarios. */
+export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[] {
+  const [before, after] = [first, second].map(({ summary }) => summary.run.scenario);
+  return before === after ? [] : [`${first.label} belongs to another scenario: ${before}, not ${after}`];
+}
+
+function notesOf(first: ComparedRun, second: ComparedRun): string[] {
+  const notes = scenarioNotes(first, second);
+  for (const { label, summary } of [first, second]) {
+    const incompleteness = incompletenessOf(summary);
+    const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
+    if (incompleteness !== null) notes.push(`${label} ${what}: ${incompleteness}`);
+  }
+  const bare = [first, second].find(({ profile }) => profile === null);
+  const byCounts = 'the intervals are based on counts only, assume independent samples, and may be too narrow';
+  if (bare !== undefined) notes.push(`${bare.label} has no per-window data: ${byCounts}`);
+  else if (shorterMs(first, second) < DURATION_MS_MIN)
+    notes.push(`a run shorter than ${DURATION_MS_MIN / 1000} s has too few windows: ${byCounts}`);
+  return notes;
+}
+
+/** `comparisons` is the number of runs that are compared with the first. They share the significance level. */
+export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): RunComparisonResult {
+  const [before, after] = [measuredIn(first, second), measuredIn(second, first)];
+  const all = [...new Map([...after, ...before]).values()];
+  // Half of the significance level goes to the p95 of requests, so that a hundred other metrics do not weaken the most
+  // important tests.
+  const rulesFor = (count: number) => {
+    const alpha = ALPHA / 2 / Math.max(1, count * comparisons);
+    return {
+      byWindows: windowIntervals(first, second, alpha, false),
+      byCounts: { ...confidenceOf(alpha, 0), isRate: false, isGate: false },
+    };
+  };
+  const leading = all.filter(isLeading).length;
+  const [ofLeading, ofOthers] = [rulesFor(leading), rulesFor(all.length - leading)];
+  const isTainted = [first, second].some(({ summary }) => summary.verdict.verdict === 'tainted');
+  const confounded: { name: string; doubt: string }[] = [];
+  const differences = all.map(({ key, of, name, statistic, unit }): Difference => {
+    const [left, right] = [before.get(key), after.get(key)];
+    const base = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
+    const { byWindows, byCounts } = isLeading(base) ? ofLeading : ofOthers;
+    const ofWindows = byWindows(key);
+    // Bytes arrive in bursts, so a byte count does not indicate its sampling error.
+    const isUncounted = ofWindows === null && statistic === 'per s' && unit !== 'count';
+    if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
+      return { ...base, interval: null, method: 'counts', verdict: 'cannot tell' };
+    const { low, high } = ofWindows ?? confidenceIntervalOf(left.figure, right.figure, byCounts);
+    // Only a gauge can be negative.
+    const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
+    const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
+    const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);
+    const isLatencyChange = unit === 'ms' && (verdict === 'worse' || verdict === 'better');
+    const doubt = isLatencyChange ? confounderOf(right.subject, { ...first, ...left }, { ...second, ...right }, interval) : null;
+    if (doubt !== null) confounded.push({ name, doubt });
+    return { ...base, interval, method: ofWindows === null ? 'counts' : 'windows', verdict: doubt === null ? verdict : 'cannot tell' };
+  });
+  const rankOf = ({ verdict, statistic }: Difference): number =>
+    verdict === 'worse' && statistic === 'share' ? -1 : VERDICTS.indexOf(verdict);
+  differences.sort((left, right) => rankOf(left) - rankOf(right));
+  return { notes: [...notesOf(first, second), ...confounderNotes(confounded)], differences };
+}

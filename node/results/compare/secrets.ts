@@ -1,0 +1,10 @@
+// Removes secrets from a run before it is compared, so that two runs with different keys have the same request names.
+
+import type { ComparedRun } from './runs.ts';
+import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+
+export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
+  const hide = createRunRedactor(run.summary, secrets);
+  const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, figure]) => [hide(key), figure]));
+  return { ...run, summary: redactStrings(run.summary, hide), profile };
+}

@@ -1,0 +1,238 @@
+// Looks up the statistics that a budget refers to. The summary is tried first, because a baseline has nothing else.
+// Other statistics are selected from the run's windows, as for a threshold. In this file, null means that there were no
+// samples, which fails a budget; undefined means that the value is not available, which is a usage error and not a
+// regression.
+
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import type { Budget } from './budget.ts';
+import {
+  countEstimate,
+  exactEstimate,
+  histogramPoints,
+  meanEstimate,
+  type PercentilePoints,
+  percentileEstimate,
+  percentilePointsOf,
+  proportionEstimate,
+  type StatisticEstimate,
+} from './sampling-error.ts';
+import { requestSubject, statisticKey } from './profile.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { requestRules } from '../aggregate/request-tally.ts';
+import { matchesTags, seriesLabel } from '../../stats/series.ts';
+import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
+import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metrics.ts';
+import type { MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { type Aggregation, checkExpression, type MetricSelector } from '../../stats/threshold-syntax.ts';
+
+const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): PercentilePoints | null =>
+  p50 === null || p95 === null || p99 === null || max === null
+    ? null
+    : [
+        [0, 0],
+        [50, p50],
+        [95, p95],
+        [99, p99],
+        [100, max],
+      ];
+
+export function failureRateEstimate({ failed, count, judged = count }: RequestSummary): StatisticEstimate | null {
+  return judged === 0 ? null : proportionEstimate(Math.min(failed, judged), judged);
+}
+
+export const latencyEstimate = (row: RequestSummary, percentile: number): StatisticEstimate | null => {
+  const points = REQUEST_POINTS(row);
+  return points === null ? null : percentileEstimate(points, row.count, percentile);
+};
+
+/** The summary's data for a selector: the values of a metric, or the row of one request. */
+type Found =
+  | { readonly values: MetricValues; readonly subject: string }
+  | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
+
+const SESSION_COUNTERS = new Map<string, 'started' | 'finished' | 'failed'>([
+  [METRIC.started, 'started'],
+  [METRIC.finished, 'finished'],
+  [METRIC.failed, 'failed'],
+]);
+
+/** Returns a counter from the load and error tables. */
+function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector): number | null | undefined {
+  const group = tags.group === undefined ? load.total : load.groups.find((each) => each.group === tags.group);
+  if (group === undefined) return null;
+  const field = SESSION_COUNTERS.get(metric);
+  if (field !== undefined) return group[field];
+  // A summary lists only a limited number of causes, and a baseline lists none.
+  if (metric !== METRIC.errors || Object.keys(tags).some((tag) => tag !== 'side')) return undefined;
+  const ofSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
+  return ofSide('target', errors.targetTotal) + ofSide('generator', errors.generatorTotal);
+}
+
+function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+  const subject = seriesLabel(metric, tags);
+  if (UNCATEGORIZED_METRICS.includes(metric)) {
+    const sum = tableCount(summary, { metric, tags });
+    return typeof sum === 'number' ? { values: metricValuesOf({ kind: 'counter', sum }, summary.run.durationMs)!, subject } : sum;
+  }
+  const names = Object.keys(tags);
+  for (const { category, metrics } of summary.categories) {
+    const exact = metrics.find((one) => seriesLabel(one.metric, one.tags) === subject);
+    if (exact !== undefined) return { values: exact.values, subject };
+    const whole = metrics.find((one) => one.metric === metric && Object.keys(one.tags).length === 0);
+    if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
+    const group = whole.groups.find((each) => each.group === tags.group);
+    if (group !== undefined) return { values: group.values, subject };
+    // A single group is not listed separately, because it equals the total.
+    const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
+    if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
+      return { values: whole.values, subject: metric };
+    // The summary does not record which of several groups it was.
+    if (whole.groups.length === 0 && summary.load.groups.some((each) => each.group === tags.group)) return undefined;
+  }
+  const isRecorded = summary.categories.some(({ metrics }) => metrics.some((one) => one.metric === metric));
+  const isListed = names.length === 1 && (names[0] === 'group' || names[0] === 'check');
+  const request = requestIn(summary, { metric, tags }, types);
+  return isRecorded && !isListed ? request : (request ?? null);
+}
+
+function requestIn({ requests }: Summary, { metric, tags }: MetricSelector, types: readonly TypeMetrics[]): Found | null | undefined {
+  const { group = null, ...others } = tags;
+  const [[by, name] = [], ...more] = Object.entries(others);
+  const rules =
+    requestRules(types)
+      .get(metric)
+      ?.filter(({ rows }) => rows.by === by) ?? [];
+  if (rules.length === 0 || more.length > 0) return undefined;
+  const named = requests?.rows.filter((each) => each.name === name) ?? [];
+  for (const { type, part } of rules) {
+    const row = named.find((each) => each.type === type && each.group === group);
+    if (row !== undefined) return { row, part: part === 'latency' || part === 'count' ? part : 'share' };
+  }
+  return named.length === 0 && requests?.leftOut === 0 ? null : undefined;
+}
+
+function estimateOf(found: Found, aggregation: Aggregation, seconds: number): StatisticEstimate | null | undefined {
+  const percentile = aggregation.name === 'med' ? 50 : aggregation.name === 'p' ? aggregation.percentile : null;
+  if ('row' in found) {
+    const { row, part } = found;
+    if (part === 'share') return aggregation.name === 'rate' ? failureRateEstimate(row) : undefined;
+    if (part === 'count') return countOf(row.count, aggregation, seconds);
+    return percentile === 50 || percentile === 95 || percentile === 99 ? latencyEstimate(row, percentile) : undefined;
+  }
+  const { values } = found;
+  switch (values.kind) {
+    case 'trend': {
+      const points = percentilePointsOf(values);
+      if (percentile !== null)
+        return points.some(([known]) => known === percentile) ? percentileEstimate(points, values.count, percentile) : undefined;
+      if (aggregation.name === 'avg') return meanEstimate(points, values.count, values.avg);
+      return aggregation.name === 'count' ? countEstimate(values.count) : undefined;
+    }
+    case 'counter':
+      return countOf(values.sum, aggregation, seconds);
+    case 'rate':
+      return values.total === 0 ? null : proportionEstimate(values.pass, values.total);
+    case 'gauge':
+      return aggregation.name === 'value' || aggregation.name === 'min' || aggregation.name === 'max'
+        ? exactEstimate(values[aggregation.name])
+        : undefined;
+  }
+}
+
+const countOf = (sum: number, { name }: Aggregation, seconds: number): StatisticEstimate | undefined =>
+  name === 'count' ? countEstimate(sum) : name === 'rate' ? countEstimate(sum, 1 / Math.max(seconds, 0.001)) : undefined;
+
+/** Returns the key in a profile, or null for one group's part of a request. */
+function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
+  if (found === null || ('row' in found && found.row.group !== null)) return null;
+  const subject = 'row' in found ? requestSubject(found.row) : found.subject;
+  if (aggregation.name === 'p') return statisticKey(subject, `p${aggregation.percentile}`);
+  if (aggregation.name === 'rate') return statisticKey(subject, isShare ? 'share' : 'per s');
+  return statisticKey(subject, aggregation.name === 'med' ? 'p50' : aggregation.name);
+}
+
+function fromWindows(
+  aggregate: Aggregate,
+  { metric, tags, aggregation }: Budget,
+  names: readonly string[],
+  seconds: number,
+): StatisticEstimate | null | undefined {
+  const selected = selectMetric(aggregate, metric, tags, names);
+  const values = metricValuesOf(selected, seconds * 1000);
+  // Secrets are masked in the budget (results/summary/secrets.ts), but not in the windows.
+  if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
+  if (selected?.kind !== 'trend' || aggregation.name !== 'p') return estimateOf({ values, subject: metric }, aggregation, seconds);
+  return percentileEstimate(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
+}
+
+const budgetProblem = (message: string, hint: string): Result<never> => fail({ code: 'QUILT_BUDGET', message, hint });
+
+function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly MetricDeclaration[]): Result<MetricDeclaration> {
+  const [known] = metricsNamed(metric, declared);
+  if (known === undefined)
+    return [...FAULT_METRICS, ...HOST_METRICS].some(({ name }) => name === metric)
+      ? budgetProblem(`${metric}: fault and host metrics cannot have a budget`, 'use a threshold in the scenario instead')
+      : budgetProblem(`neither run has a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
+  const problem = checkExpression({ ...known, name: metric }, { aggregation, operator: '<', limit: 0 });
+  if (problem !== null) return fail(problem);
+  if (known.kind === 'trend' && (aggregation.name === 'min' || aggregation.name === 'max'))
+    return budgetProblem(
+      `the ${aggregation.name} of ${metric} is a single sample, so a change cannot be distinguished from noise`,
+      'use a percentile',
+    );
+  const itsTags = ['group', ...(known.tags ?? [])];
+  const unknownTag = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
+  return unknownTag === undefined ? ok(known) : budgetProblem(`${metric} has no tag '${unknownTag}'`, suggestion(unknownTag, itsTags));
+}
+
+interface BudgetEstimates extends Pick<MetricDeclaration, 'kind' | 'unit'> {
+  readonly before: StatisticEstimate | null;
+  readonly after: StatisticEstimate | null;
+  /** The key of the statistic in the profiles of both runs. */
+  readonly key: string | null;
+}
+
+export function budgetEstimates(
+  budget: Budget,
+  runs: readonly { readonly summary: Summary; readonly aggregate: Aggregate | undefined }[],
+  types: readonly TypeMetrics[],
+): Result<BudgetEstimates> {
+  const { metric, tags, aggregation, selectorText, expressionText, isUpperLimit } = budget;
+  const recorded = runs
+    .flatMap(({ summary }) => summary.categories.flatMap(({ metrics }) => metrics))
+    .map(({ metric: name, kind, unit, help }) => ({ name, kind, unit, help }));
+  const declaredBy = (some: readonly TypeMetrics[]) => [...recorded, ...BUILTIN_METRICS, ...some.flatMap(({ metrics }) => metrics)];
+  const known = declarationOf(budget, declaredBy(types));
+  if (!known.ok) return known;
+  const { kind, unit } = known.value;
+  const names = [...new Set(recordedNames(metric, declaredBy(types)))];
+  const read = runs.map(({ summary, aggregate }, index) => {
+    const seconds = summary.run.durationMs / 1000;
+    // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
+    const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
+    const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
+    const held = found && estimateOf(found, aggregation, seconds);
+    const figure = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
+    // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
+    // lower limit, because such a budget would always pass.
+    const used = types.filter(({ type }) =>
+      summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
+    );
+    const isZero =
+      kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isUpperLimit || index > 0);
+    return { figure: figure === null && isZero ? exactEstimate(0) : figure, key: keyOf(found ?? null, aggregation, kind === 'rate') };
+  });
+  const [before, after] = read;
+  if (before?.figure === undefined || after?.figure === undefined)
+    return budgetProblem(
+      `the ${before?.figure === undefined ? 'first' : 'second'} run's summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,
+      'compare run folders, which include the windows; a summary or baseline has only p(50), p(95), p(99), counts and rates of one metric, group or request',
+    );
+  return ok({ kind, unit, before: before.figure, after: after.figure, key: before.key === after.key ? before.key : null });
+}

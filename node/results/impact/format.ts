@@ -1,0 +1,176 @@
+// Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
+// Names come from users and hosts, so renderers must clean or escape them.
+
+import type { Summary } from '../schemas/summary-types.ts';
+import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
+import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
+
+const NAMES_SHOWN = 6;
+const DAMAGES_SHOWN = 3;
+const STEPS_SHOWN = 8;
+const KINDS = ['sessions', 'errors', 'latency', 'throughput', 'media'] as const;
+
+export function formatNameList(names: readonly string[], count = names.length): string {
+  return truncatedList(names, NAMES_SHOWN, (rest) => ` and ${formatCount(rest)} more`, count);
+}
+
+export const injectionName = ({ name, round }: Pick<InjectionSummary, 'name' | 'round'>): string =>
+  round === null ? name : `${name} #${round}`;
+
+/** Windows have a resolution of one second. */
+const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms));
+const partOfTotal = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
+
+function recoveryText({ impact, atMs }: InjectionSummary): string {
+  if (impact === null) return atMs === null ? 'not reached' : 'not applied';
+  if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : seconds(impact.recoveryMs ?? 0);
+  return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
+}
+
+export const IMPACT_TITLES = [
+  'fault',
+  'at',
+  'for',
+  'first effect',
+  'dropped',
+  'reconnected',
+  'failed starts',
+  'errors',
+  'recovery',
+] as const;
+
+export function impactCells(injection: InjectionSummary): string[] {
+  const { atMs, forMs, impact } = injection;
+  const head = [
+    injectionName(injection),
+    atMs === null ? '' : formatClock(atMs + 500),
+    forMs < 100 ? '' : seconds(Math.round(forMs / 200) * 200),
+  ];
+  if (impact === null) return [...head, '', '', '', '', '', recoveryText(injection)];
+  const { up, dropped, reconnected, attempts, failedStarts } = impact.sessions;
+  return [
+    ...head,
+    impact.firstEffectMs === null ? '' : seconds(impact.firstEffectMs),
+    partOfTotal(dropped, up),
+    dropped === 0 ? '' : formatCount(reconnected),
+    partOfTotal(failedStarts, attempts),
+    formatCount(impact.errors),
+    recoveryText(injection),
+  ];
+}
+
+type Detail = readonly [label: string, texts: readonly string[]];
+
+const labeled = (label: string, texts: readonly string[]): Detail[] => (texts.length === 0 ? [] : [[label, texts]]);
+const firstOf = (texts: readonly string[], count: number): readonly string[] =>
+  texts.length <= count + 1 ? texts : [...texts.slice(0, count), `… ${texts.length - count} more in summary.json`];
+
+const deviationText = ({ figure, unit, before, worst, forMs }: Deviation): string =>
+  `${figure} ${formatValue(before, unit)} → ${formatValue(worst, unit)}, for ${seconds(forMs)}`;
+
+function scopeText({ groups, regions, meetings }: Impact, side: keyof AffectedSet): string[] {
+  const parts = [
+    ...(groups[side].length === 0 ? [] : [formatNameList(groups[side])]),
+    ...(regions[side].length === 0 || regions.felt.length + regions.spared.length < 2 ? [] : [`region ${formatNameList(regions[side])}`]),
+  ];
+  const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
+  const all = meetings.feltCount + meetings.sparedCount;
+  // Only failures are recorded by meeting. Without any failure, no meeting can be called unaffected.
+  if (meetings.feltCount > 0 && count > 0)
+    parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${formatNameList(meetings[side], count)})` : ''}`);
+  return parts.length === 0 ? [] : [parts.join(' · ')];
+}
+
+function reconnectText({ sessions: { dropped, reconnected, reconnectMs } }: Impact): string[] {
+  if (reconnectMs === null) return dropped === 0 ? [] : [`none of ${formatCount(dropped)}`];
+  const { p50, p95, max } = reconnectMs;
+  return [`${partOfTotal(reconnected, dropped)}, after p50 ${formatMs(p50)}, p95 ${formatMs(p95)}, max ${formatMs(max)}`];
+}
+
+function impactDetails(impact: Impact): Detail[] {
+  const { damages, cascade, overlaps, outcome } = impact;
+  const steps = cascade.map((step) => `+${formatDuration(step.afterMs)} ${`${step.host} ${step.service}`.trim()}: ${deviationText(step)}`);
+  return [
+    ...labeled(
+      'unknown',
+      outcome === 'unknown' ? ['there was too little load before, during or after the fault to measure its full impact'] : [],
+    ),
+    ...labeled('affected', scopeText(impact, 'felt')),
+    ...labeled('unaffected', scopeText(impact, 'spared')),
+    ...KINDS.flatMap((kind) => {
+      const texts = damages.filter((damage) => damage.kind === kind).map((damage) => `${damage.group}: ${deviationText(damage)}`);
+      return labeled(kind, firstOf(texts, DAMAGES_SHOWN));
+    }),
+    ...labeled('reconnected', reconnectText(impact)),
+    ...labeled('cascade', firstOf(steps, STEPS_SHOWN)),
+    ...labeled('overlaps', overlaps.length === 0 ? [] : [`${formatNameList(overlaps)}: effects during the overlap count for each fault`]),
+  ];
+}
+
+/** Describes the fault and the hosts on which it was injected. */
+export function injectionText({ text, hosts, isByHand }: InjectionSummary): string {
+  const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
+  return `${text}${names.length === 0 ? '' : `, on ${formatNameList(names)}`}${isByHand ? ', started manually' : ''}`;
+}
+
+export function injectionDetails({ type, skipped, hosts, impact, settled }: InjectionSummary): Detail[] {
+  const remarks = hosts.filter(({ why }) => why !== '').map(({ name, state, why }) => `${name} ${state}: ${why}`);
+  const steady =
+    settled === null
+      ? []
+      : [settled.isSteady ? `restored at ${formatClock(Math.round(settled.atMs / 1000) * 1000)}` : `not restored: ${settled.why}`];
+  return [
+    ...labeled('skipped', skipped === null ? [] : [skipped.why]),
+    ...labeled('hosts', firstOf(remarks, DAMAGES_SHOWN)),
+    ...(impact === null ? [] : impactDetails(impact)),
+    ...labeled('load', type === 'lose-node' && impact !== null ? ['the endpoints of the lost node are not counted as dropped'] : []),
+    ...labeled('steady', steady),
+  ];
+}
+
+export function searchText({ name, survived, broke }: SearchFinding): string {
+  const roundText = ({ forMs, hosts }: SearchRound): string => `${forMs === 0 ? 'it' : seconds(forMs)} on ${plural(hosts, 'host')}`;
+  if (survived === null)
+    return `${name}: ${broke === null ? 'no round was completed' : `the service did not recover from ${roundText(broke)}`}`;
+  return `${name}: the service recovered from ${roundText(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${roundText(broke)}`}`;
+}
+
+/** Returns the faults that are still active, with the commands that heal them. */
+export const unhealedFaults = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
+  (faults?.plays ?? []).flatMap((injection) =>
+    injection.hosts
+      .filter(({ state }) => state === 'stuck')
+      .map(({ name, why, commands }) => ({
+        text: `STILL BROKEN: ${injectionName(injection)} on ${name}: ${why}. On that host, as root:`,
+        commands: commands.length === 0 ? ['quilt-swarm heal'] : commands,
+      })),
+  );
+
+export const HOST_TITLES = ['host', 'cpu avg', 'cpu max', 'memory max', 'in max', 'out max', 'counted'] as const;
+
+const COUNTER_LABELS: Readonly<Record<string, string>> = {
+  host_oom_kills: 'OOM kill',
+  host_tcp_retransmits: 'retransmit',
+  host_tcp_listen_drops: 'listen drop',
+  host_udp_drops: 'UDP drop',
+  host_log_lines: 'log line',
+  process_restarts: 'restart',
+};
+
+/** Returns one row for the host, followed by one for each of its processes and logs. */
+export function hostRows({ host, isLost, seconds: observedSeconds, figures }: HostSummary): string[][] {
+  return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
+    const own = figures.filter((figure) => figure.service === service);
+    const cell = (what: string, field: 'mean' | 'max'): string => {
+      const found = own.find(({ metric }) => metric === `host_${what}` || metric === `process_${what}`);
+      if (found === undefined) return '';
+      return found.metric === 'process_cpu' ? `${found[field].toFixed(2)} cores` : formatValue(found[field], found.unit);
+    };
+    const counted = own.flatMap(({ metric, mean }) =>
+      metric in COUNTER_LABELS && mean > 0 ? plural(Math.round(mean * observedSeconds), COUNTER_LABELS[metric]!) : [],
+    );
+    const cells = [cell('cpu', 'mean'), ...['cpu', 'memory', 'net_in', 'net_out'].map((what) => cell(what, 'max')), counted.join(', ')];
+    if (service === '') return [[isLost ? `${host} (lost)` : host, ...cells]];
+    return cells.every((text) => text === '') ? [] : [[`${host} ${service}`, ...cells]];
+  });
+}

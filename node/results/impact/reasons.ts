@@ -1,0 +1,116 @@
+// Builds the verdict reasons that concern faults and scouts, keyed by their codes in verdict.ts. The faults in a
+// scenario are required, because a fault that did not happen proves nothing. Manual faults are not required, and
+// neither are the later rounds of a search, whose purpose is to find where the service fails.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { Outage } from '../aggregate/outages.ts';
+import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+import { type TimeSpan, WINDOW_MS } from './deviations.ts';
+import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
+import { formatNameList, injectionName, searchText } from './format.ts';
+
+export type FaultCode =
+  | 'fault-stuck'
+  | 'steady-not-back'
+  | 'not-steady'
+  | 'fault-not-applied'
+  | 'fault-unconfirmed'
+  | 'fault-refused'
+  | 'fault-not-recovered'
+  | 'fault-search'
+  | 'lost-on-purpose'
+  | 'scouts-lost';
+
+/** An empty message means that the reason does not apply. */
+export type FaultReasons = Readonly<Record<FaultCode, string>>;
+
+/** Time from the loss of a node until others run its load: an election, a lease and the restart ramp, plus a margin. */
+const TAKEOVER_MS = 30_000;
+
+export interface PlannedNodeLoss extends TimeSpan {
+  readonly node: NodeId;
+  readonly text: string;
+}
+
+/** Returns the nodes that faults terminated, each with the period in which its load may be missing. */
+export const plannedLossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): PlannedNodeLoss[] =>
+  plays
+    .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
+    .flatMap((injection) =>
+      injection.hosts.flatMap(({ node, name, appliedSwarmMs: fromMs }) =>
+        fromMs === null ? [] : [{ node, text: `${name} by ${injectionName(injection)}`, fromMs, toMs: fromMs + TAKEOVER_MS }],
+      ),
+    );
+
+/** Attributes an outage to the latest fault that was active, or not yet recovered from, when the outage began. */
+export function attributeOutage(outage: Outage, faults: FaultsSummary | null): Outage {
+  const injection = faults?.plays.findLast(({ atMs, forMs, impact }) => {
+    if (atMs === null || impact === null) return false;
+    const lastedMs = Math.max(forMs, (impact.firstEffectMs ?? 0) + impact.damageMs);
+    return outage.fromMs >= atMs - faults.stepMs - WINDOW_MS && outage.fromMs <= atMs + lastedMs;
+  });
+  return injection === undefined ? outage : { ...outage, fault: injectionName(injection) };
+}
+
+const isRequired = ({ isByHand, round }: InjectionSummary): boolean => !isByHand && (round ?? 1) === 1;
+const sentenceFor = (parts: readonly string[], sentence: (list: string) => string): string =>
+  parts.length === 0 ? '' : sentence(formatNameList(parts));
+
+function whyNotApplied({ atMs, skipped, hosts }: InjectionSummary): string {
+  if (atMs === null) return 'the run ended before it was due';
+  const refusing = hosts.find(({ why }) => why !== '');
+  return skipped?.why ?? (refusing === undefined ? 'no host confirmed it' : `${refusing.name}: ${refusing.why}`);
+}
+
+/** Returns undefined for a run without faults and scouts. */
+export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
+  if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
+  const { plays = [], searches = [] } = faults ?? {};
+  const scouts = facts.nodes.filter(({ isScout }) => isScout);
+  const hostsIn = (among: readonly InjectionSummary[], is: (host: InjectionSummary['hosts'][number]) => boolean): string[] =>
+    among.flatMap((injection) => injection.hosts.filter(is).map(({ name }) => `${injectionName(injection)} on ${name}`));
+  const withWhy = (injection: InjectionSummary): string =>
+    `${injectionName(injection)} (${injection.impact === null ? whyNotApplied(injection) : injection.settled?.why})`;
+
+  const required = plays.filter(isRequired);
+  const notBack = required.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
+  const unsteady = required.filter(({ skipped }) => skipped?.cause === 'unsteady');
+  // A run that ended early has already failed, and may not have reached its faults.
+  const missed = required.filter((injection) => injection.impact === null && !unsteady.includes(injection) && facts.end === 'completed');
+  const others = plays.filter((injection) => !missed.includes(injection));
+  const lasting = plays.filter((injection) => injection.impact?.outcome === 'not-recovered' && !notBack.includes(injection));
+  const stuck = hostsIn(plays, ({ state }) => state === 'stuck');
+  const refused = hostsIn(others, ({ state }) => state === 'refused');
+  // Only scouts count, because a fault on a load node ends with that node.
+  const isSilent = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
+  const unconfirmed = hostsIn(plays, ({ name, state }) => isSilent(state) && scouts.some((scout) => scout.name === name));
+  const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);
+  const losses = plannedLossesOf(facts).map(({ text }) => text);
+  return {
+    'fault-stuck': sentenceFor(stuck, (list) => `${list} could not be healed and may still affect the target`),
+    'steady-not-back': sentenceFor(notBack.map(withWhy), (list) => `the target did not return to its steady state after ${list}`),
+    'not-steady': sentenceFor(
+      unsteady.map(withWhy),
+      (list) => `fault skipped because the target was not in its steady state beforehand: ${list}`,
+    ),
+    'fault-not-applied': sentenceFor(missed.map(withWhy), (list) => `scheduled fault not applied: ${list}`),
+    'fault-unconfirmed': sentenceFor(
+      unconfirmed,
+      (list) => `healing of ${list} was not confirmed; the host's watchdog heals it, and \`quilt-swarm heal\` on that host makes sure`,
+    ),
+    'fault-refused': sentenceFor(refused, (list) => `fault refused: ${list}`),
+    'fault-not-recovered': sentenceFor(
+      lasting.map(injectionName),
+      (list) => `by the end of the load, the target had not fully recovered from ${list}`,
+    ),
+    'fault-search': searches.map(searchText).join('; '),
+    'lost-on-purpose': sentenceFor(
+      losses,
+      (list) => `planned node loss (${list}): the load that was missing until the takeover does not affect the verdict`,
+    ),
+    'scouts-lost': sentenceFor(
+      lost,
+      (list) => `scouts were lost, perhaps with their hosts: ${list}; run \`quilt-swarm heal\` there to remove any remaining faults`,
+    ),
+  };
+}

@@ -1,0 +1,230 @@
+// Reads the signals through which endpoints experience a fault from the timeline, once for all faults of a run. For
+// each group these are drops, errors, latencies, throughput and media quality; for each region, the data that results/aggregate/traces.ts
+// keeps. Metrics are classified by their declaration and name, so a new endpoint type needs no change here.
+
+import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { overloadedPoints } from '../aggregate/outages.ts';
+import { latencyMetrics } from '../aggregate/locations.ts';
+import { SESSION_ROW } from '../../stats/session-rows.ts';
+import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
+import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
+import type { NormalRangeRule, SignalSample } from './normal-range.ts';
+import { CUTS, regionScope } from '../aggregate/traces.ts';
+import type { EndpointDeviation } from '../schemas/impact-types.ts';
+
+export interface ImpactSignal {
+  readonly figure: string;
+  readonly unit: MetricUnit;
+  readonly rule: NormalRangeRule;
+  readonly stepMs: number;
+  readonly samples: readonly SignalSample[];
+}
+
+export interface EndpointSignal extends ImpactSignal {
+  /** The name of a group or a region. */
+  readonly of: string;
+  readonly kind: EndpointDeviation['kind'];
+}
+
+/** A point of the timeline under load. */
+export interface LoadedPoint {
+  readonly atMs: number;
+  readonly point: TimelinePoint;
+  readonly load: number;
+  /** The generator was overloaded at this point, so it may have caused any slowness itself. */
+  readonly isOverloaded: boolean;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+export const NORMAL_RANGE_RULES = {
+  /** If there were no drops before, a single one is damage. */
+  drops: { worse: 'more', least: 0.3, leastShare: 0.5, far: 3, isCount: true },
+  waiting: { worse: 'more', least: 0.1, leastShare: 1, far: NEVER },
+  /** If there were no errors before, three in one point are damage. */
+  errors: { worse: 'more', least: 0.9, leastShare: 0.5, far: 3, isCount: true },
+  latency: { worse: 'more', least: 20, leastShare: 0.5, far: 10 },
+  /** A worker's second can fall into the next window, so one empty point is not damage. */
+  throughput: { worse: 'less', least: 0, leastShare: 0.3, far: NEVER, isCount: true },
+  score: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
+  loss: { worse: 'more', least: 0.01, leastShare: 0.5, far: 4 },
+} as const satisfies Record<string, NormalRangeRule>;
+
+const SAMPLES_ENOUGH = 5;
+const LOSS = /_(lost|frozen|stalled)$/;
+/** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
+const RESPONSES = /^(http|hls)_req_duration$/;
+const RECEIVED = /_(packets|msgs)_received$/;
+
+/** Returns the sum of a counter, or the sample count of any other metric. */
+export function countAt({ cells }: TimelinePoint, key: string): number {
+  const cell = cells.get(key);
+  if (cell === undefined) return 0;
+  if (cell.kind === 'trend') return cell.open?.count ?? cell.packed.reduce((count, { extremes }) => count + extremes.count, 0);
+  return cell.kind === 'counter' ? cell.sum : cell.total;
+}
+
+export const countOfAll = (point: TimelinePoint, keys: readonly string[]): number =>
+  keys.reduce((sum, key) => sum + countAt(point, key), 0);
+
+export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
+  [...causes].filter((key) => key.startsWith(`\u001ftarget\u001f${group}\u001f`));
+
+/** Returns the points in time order. */
+export function loadedPointsOf(aggregate: Aggregate, fromMs: number, toMs: number): LoadedPoint[] {
+  const stepMs = aggregate.timeline.stepS * 1000;
+  const doubtful = overloadedPoints(aggregate);
+  return [...aggregate.timeline.points]
+    .filter(([key]) => key * stepMs >= fromMs && (key + 1) * stepMs <= toMs)
+    .sort(([left], [right]) => left - right)
+    .map(([key, point]) => {
+      const ownedMs = [...point.load.values()].reduce((sum, load) => sum + load.ownedMs, 0);
+      return { atMs: key * stepMs, point, load: ownedMs / stepMs, isOverloaded: doubtful.has(key) };
+    });
+}
+
+type Read = (point: TimelinePoint) => Omit<SignalSample, 'atMs' | 'load'> | null;
+type Source = Omit<EndpointSignal, 'of' | 'stepMs' | 'samples'> & { readonly read: Read };
+
+function signalsOf(of: string, sources: readonly Source[], moments: readonly LoadedPoint[], { stepS }: Timeline): EndpointSignal[] {
+  return sources.map(({ read, ...source }) => {
+    const isOfTiming = source.kind === 'latency' || source.kind === 'media';
+    const samples = moments.flatMap(({ atMs, point, load, isOverloaded }) => {
+      const found = read(point);
+      return found === null ? [] : [{ ...found, atMs, load, isThin: found.isThin === true || (isOverloaded && isOfTiming) }];
+    });
+    return { ...source, of, stepMs: stepS * 1000, samples };
+  });
+}
+
+const percentile =
+  (key: string, wanted: number, samplesMin: number): Read =>
+  (point) => {
+    const found = mergedTrend(point, [key]);
+    return found === null || found.count === 0 ? null : { value: valueAtPercentile(found, wanted), isThin: found.count < samplesMin };
+  };
+
+const quotient =
+  (key: string, per = 1): Read =>
+  (point) => {
+    const found = mergedRate(point, [key]);
+    return found === null || found.total === 0 ? null : { value: found.pass / found.total / per, isThin: found.total < SAMPLES_ENOUGH };
+  };
+
+/** Returns the sources for drops and errors. A point without errors counts only if one of `signs` shows activity. */
+function failureSources(scope: string, errors: readonly string[], signs: readonly string[]): Source[] {
+  const dropped = rollupKey(SESSION_ROW.dropped, scope);
+  const readErrors: Read = (point) => {
+    const value = countOfAll(point, errors);
+    return value + countOfAll(point, signs) === 0 ? null : { value };
+  };
+  return [
+    {
+      kind: 'sessions',
+      figure: 'drops/s',
+      unit: 'count',
+      rule: NORMAL_RANGE_RULES.drops,
+      read: (point) => ({ value: countAt(point, dropped) }),
+    },
+    { kind: 'errors', figure: 'errors/s', unit: 'count', rule: NORMAL_RANGE_RULES.errors, read: readErrors },
+  ];
+}
+
+/**
+ * Only a fault cuts connections, so one such error is damage regardless of the usual errors. Cuts that are also drops
+ * are reported as drops.
+ */
+function cutSource(scope: string, cuts: readonly string[]): Source {
+  const dropped = rollupKey(SESSION_ROW.dropped, scope);
+  const read: Read = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
+  return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: NORMAL_RANGE_RULES.drops, read };
+}
+
+/** Returns the latency, score and loss metrics, sorted by name and without duplicates. */
+function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
+  const main = new Set(latencyMetrics(types));
+  const declared = new Map(types.flatMap(({ metrics }) => metrics.map((each) => [each.name, each] as const)));
+  return [...declared.keys()].sort().flatMap((name): ReturnType<typeof qualitiesOf> => {
+    const metric = declared.get(name)!;
+    if (metric.kind === 'rate') return LOSS.test(name) ? [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.loss } }] : [];
+    if (metric.unit === 'mos') return [{ ...metric, is: { kind: 'media', rule: NORMAL_RANGE_RULES.score } }];
+    const isLatency = metric.kind === 'trend' && (metric.requests !== undefined || main.has(name) || name.endsWith('_rtt'));
+    return isLatency ? [{ ...metric, is: { kind: 'latency', rule: NORMAL_RANGE_RULES.latency } }] : [];
+  });
+}
+
+const metricsOf = ({ rollups }: Timeline, group: string): string[] =>
+  [...rollups].flatMap((key) => (key.endsWith(`\u001f${group}`) ? key.slice(0, -group.length - 1) : [])).sort();
+
+/** Returns the keys of the cells that have data when the target has responded to a group. */
+export function activityKeysOf(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
+  const latencies = qualitiesOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
+  const own = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
+  return [...own, METRIC.joinDuration, SESSION_ROW.up].map((name) => rollupKey(name, group));
+}
+
+function throughputSources({ timeline, groups }: Aggregate, group: string): Source[] {
+  const counted = metricsOf(timeline, group).filter((name) => RESPONSES.test(name) || RECEIVED.test(name));
+  return counted.map((name) => {
+    // Received data can come from any group.
+    const senders = RESPONSES.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
+    const read: Read = (point) => {
+      const sources = senders.map((sender) => point.load.get(sender)?.activeMs ?? 0);
+      return sources[0] === 0 ? null : { value: countAt(point, rollupKey(name, group)), sources };
+    };
+    return {
+      kind: 'throughput',
+      figure: `${name.replace('_req_duration', ' answers')}/s`,
+      unit: 'count',
+      rule: NORMAL_RANGE_RULES.throughput,
+      read,
+    };
+  });
+}
+
+export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments: readonly LoadedPoint[], group: string): EndpointSignal[] {
+  const { timeline } = aggregate;
+  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+    const key = rollupKey(name, group);
+    if (!timeline.rollups.has(key)) return [];
+    if (kind === 'rate') return [{ ...is, unit, figure: name, read: quotient(key) }];
+    // A score already summarizes hundreds of packets.
+    const [wanted, samplesMin] = unit === 'mos' ? [5, 1] : [95, SAMPLES_ENOUGH];
+    return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
+  });
+  const waiting: Read = (point) => ({ value: Math.round(countAt(point, rollupKey(SESSION_ROW.out, group)) / (timeline.stepS * 1000)) });
+  const errors = errorKeys(timeline, group);
+  const cuts = errors.filter((key) => key.endsWith(`\u001f${CONNECTION_CUT.cause}`));
+  const sources: Source[] = [
+    ...failureSources(group, errors, activityKeysOf(timeline, facts, group)),
+    cutSource(group, cuts),
+    { kind: 'sessions', figure: 'waiting to be back', unit: 'count', rule: NORMAL_RANGE_RULES.waiting, read: waiting },
+    ...qualities,
+    ...throughputSources(aggregate, group),
+  ];
+  return signalsOf(group, sources, moments, timeline);
+}
+
+export function regionSignals(
+  { timeline }: Aggregate,
+  facts: SummaryFacts,
+  moments: readonly LoadedPoint[],
+  region: string,
+): EndpointSignal[] {
+  const scope = regionScope(region);
+  const qualities = qualitiesOf(facts).flatMap(({ name, kind, unit, is }): Source[] => {
+    const key = rollupKey(name, scope);
+    return timeline.traces.has(key) ? [{ ...is, unit, figure: name, read: quotient(key, kind === 'rate' ? 1 : UNITS_PER_VALUE) }] : [];
+  });
+  const active = rollupKey(METRIC.active, scope);
+  // A region that receives no responses has no latency samples, so its throughput is watched too.
+  const responseKeys = qualitiesOf(facts).flatMap(({ name }) => (RESPONSES.test(name) ? rollupKey(name, scope) : []));
+  const read: Read = (point) => ({ value: countOfAll(point, responseKeys), sources: [countAt(point, active)] });
+  const responses: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: NORMAL_RANGE_RULES.throughput, read };
+  const failures = failureSources(scope, [rollupKey(METRIC.errors, scope)], [active]);
+  return signalsOf(region, [...failures, cutSource(scope, [rollupKey(CUTS, scope)]), ...qualities, responses], moments, timeline);
+}

@@ -1,0 +1,56 @@
+// Builds the faults section of a summary: every injection with its measured impact, and the result of each search.
+
+import type { Injection } from '../../core/fault-injection.ts';
+import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+import { IMPACT_METHOD } from './normal-range.ts';
+import type { MeasuredInjection } from './measure.ts';
+import type { FaultsSummary, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
+
+function injectionSummary(play: Injection, measured: MeasuredInjection | undefined, t0Ms: number): InjectionSummary {
+  const { name, type, text, isByHand, round, skipped, settled } = play;
+  const atSwarmMs = measured?.span.fromMs ?? play.dueSwarmMs;
+  return {
+    name,
+    type,
+    text,
+    isByHand,
+    round,
+    atMs: atSwarmMs === null ? null : Math.round(atSwarmMs - t0Ms),
+    forMs: measured === undefined ? play.forMs : Math.round(measured.span.toMs - measured.span.fromMs),
+    skipped,
+    hosts: play.hosts.map(({ name, state, touched, why, commands }) => ({ name, state, touched, why, commands })),
+    settled: settled === null ? null : { isSteady: settled.isSteady, atMs: Math.round(settled.atSwarmMs - t0Ms), why: settled.why },
+    impact: measured?.impact ?? null,
+  };
+}
+
+function roundOf(measured: MeasuredInjection | undefined): SearchRound | null {
+  if (measured === undefined) return null;
+  const { round, forMs, hosts } = measured.play;
+  return { round: round ?? 1, forMs, hosts: hosts.filter(({ appliedSwarmMs }) => appliedSwarmMs !== null).length };
+}
+
+/**
+ * Classifies the rounds by the steady state, as the search itself did. A round that the end of the run cut short counts
+ * neither as survived nor as broken.
+ */
+function searchesOf(measured: readonly MeasuredInjection[]): SearchFinding[] {
+  const searched = measured.filter(({ play }) => play.round !== null);
+  return [...Map.groupBy(searched, ({ play }) => play.name)].map(([name, rounds]) => ({
+    name,
+    survived: roundOf(rounds.findLast(({ play, impact }) => play.settled?.isSteady ?? impact.recoveryMs !== null)),
+    broke: roundOf(rounds.find(({ play }) => play.settled?.isSteady === false)),
+  }));
+}
+
+/** Returns null for a run without faults. */
+export function faultsSummary(
+  { plays = [], t0SwarmMs }: SummaryFacts,
+  measured: readonly MeasuredInjection[],
+  stepMs: number,
+): FaultsSummary | null {
+  if (plays.length === 0) return null;
+  const byInjection = new Map(measured.map((each) => [each.play, each]));
+  const summaries = plays.map((play) => injectionSummary(play, byInjection.get(play), t0SwarmMs ?? 0));
+  return { method: IMPACT_METHOD, stepMs, plays: summaries, searches: searchesOf(measured) };
+}

@@ -1,0 +1,41 @@
+// Media and streaming quality over the last seconds, by endpoint type, for the live view.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { readRecent } from '../aggregate/aggregate-query.ts';
+import { createHistogram, mergeHistograms } from '../../stats/histogram.ts';
+import { isQualityMetric, qualityValues } from '../summary/quality-metrics.ts';
+import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
+import { metricValuesOf } from '../summary/summary-metrics.ts';
+import { type MetricValues, RECENT_S, type TypeQuality } from '../schemas/summary-types.ts';
+
+function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, groups: readonly string[]): MetricValues | null {
+  const histogram = createHistogram();
+  let pass = 0;
+  let total = 0;
+  for (const group of groups) {
+    const samples = readRecent(aggregate, name, group, RECENT_S);
+    mergeHistograms(histogram, samples.histogram);
+    pass += samples.pass;
+    total += samples.count;
+  }
+  return metricValuesOf(kind === 'trend' ? { kind, histogram } : { kind: 'rate', pass, total }, RECENT_S * 1000, true);
+}
+
+/** Types without quality samples in the last RECENT_S seconds are left out. */
+export function recentQuality(
+  aggregate: Aggregate,
+  types: readonly TypeMetrics[],
+  groups: readonly { readonly group: string; readonly type: string }[],
+): TypeQuality[] {
+  return types.flatMap(({ type, metrics }) => {
+    const names = groups.filter((group) => group.type === type).map(({ group }) => group);
+    const measured = metrics
+      .filter(({ name }) => isQualityMetric(name))
+      .flatMap((declared) => {
+        const values = recentValues(aggregate, declared, names);
+        return values === null ? [] : [{ metric: declared.name, unit: declared.unit, values }];
+      });
+    const values = qualityValues(measured);
+    return values.length === 0 ? [] : [{ type, values }];
+  });
+}

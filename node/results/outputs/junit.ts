@@ -1,0 +1,81 @@
+// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold, and one
+// for the run itself that covers all other failures. A comparison has one test case for each budget.
+
+import { ok } from '../../base/errors.ts';
+import { type BudgetResult, type BudgetVerdict, budgetChange } from '../compare/evaluate.ts';
+import { unhealedFaults } from '../impact/format.ts';
+import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
+import { formatMeasured, formatValue } from '../../stats/units.ts';
+import type { OutputType } from './output.ts';
+import { openSummaryFile } from './summary-file.ts';
+
+/** XML 1.0 cannot represent most control characters, even as references. */
+const INVALID_XML_CHARACTERS = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
+const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\n': '&#10;' };
+const escaped = (text: string): string => text.replace(INVALID_XML_CHARACTERS, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
+
+interface TestCase {
+  readonly name: string;
+  /** Null if the test case passed. */
+  readonly failure: string | null;
+  /** Reason why the test case neither passed nor failed. */
+  readonly skipped?: string | null;
+}
+
+function caseOf(suite: string, { name, failure, skipped = null }: TestCase, seconds: number): string {
+  const head = `    <testcase classname="${escaped(suite)}" name="${escaped(name)}" time="${seconds}"`;
+  const [element, message] = failure === null ? ['skipped', skipped] : ['failure', failure];
+  return message === null ? `${head}/>` : `${head}>\n      <${element} message="${escaped(message)}"/>\n    </testcase>`;
+}
+
+function suiteText(suite: string, cases: readonly TestCase[], seconds: number): string {
+  const failures = cases.filter(({ failure }) => failure !== null).length;
+  const counts = `name="${escaped(suite)}" tests="${cases.length}" failures="${failures}" time="${seconds}"`;
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites ${counts}>`,
+    `  <testsuite ${counts}>`,
+    ...cases.map((each) => caseOf(suite, each, seconds)),
+    '  </testsuite>',
+    '</testsuites>',
+    '',
+  ].join('\n');
+}
+
+const failureOf = ({ state, observed, limit, unit, why = 'no samples' }: ThresholdResult): string | null =>
+  state === 'pass' ? null : observed === null ? why : `measured ${formatMeasured(observed, limit, unit)}`;
+
+export function junitText(summary: Summary): string {
+  const { run, verdict, thresholds, faults } = summary;
+  const seconds = run.durationMs / 1000;
+  const thresholdCases = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
+  const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
+  const stuck = unhealedFaults(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
+  // Faults can fail a run for reasons that no threshold covers.
+  const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && thresholdCases.some(({ failure }) => failure !== null);
+  const runCase = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
+  return suiteText(run.scenario, [...stuck, runCase, ...thresholdCases], seconds);
+}
+
+function budgetCase(result: BudgetResult): TestCase {
+  const { what, budget, unit, first, second, limit, state } = result;
+  const text = (value: number | null): string => (value === null ? 'no samples' : formatValue(value, unit));
+  const found = `${text(second)}, ${budgetChange(result)}: the baseline is ${text(first)} and the limit is ${text(limit)}`;
+  const failure = state === 'fail' ? found : state === 'no-samples' ? `first ${text(first)}, second ${text(second)}` : null;
+  return { name: `${what} ${budget}`, failure, skipped: state === 'chance' ? `may be noise: ${found}` : null };
+}
+
+/** The summary is that of the run under evaluation. */
+export function junitComparison({ run }: Summary, { obstacles, results }: BudgetVerdict): string {
+  const measured = { name: 'both runs can be judged', failure: obstacles.length === 0 ? null : obstacles.join('; ') };
+  return suiteText(`${run.scenario} compared`, [measured, ...results.map(budgetCase)], run.durationMs / 1000);
+}
+
+export const junit: OutputType = {
+  scope: 'summary',
+  about: 'FILE for the result as JUnit XML',
+  check(argument) {
+    const opened = openSummaryFile('junit', argument);
+    return opened.ok ? ok((summary) => opened.value(junitText(summary))) : opened;
+  },
+};

@@ -1,0 +1,115 @@
+// `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
+// thresholds, faults and requests. For a comparison it has the budgets, the differences and the requests of both runs.
+
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { ok } from '../../base/errors.ts';
+import { type BudgetVerdict, budgetSentence } from '../compare/evaluate.ts';
+import type { RunComparisonResult } from '../compare/runs.ts';
+import { mainReasonOf } from '../summary/main-reason.ts';
+import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../impact/format.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+import { formatDuration } from '../../stats/units.ts';
+import { requestComparison } from '../render/view/comparison.ts';
+import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../render/view/differences.ts';
+import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
+import { overallRequests, requestTable } from '../render/view/requests.ts';
+import { thresholdTable } from '../render/view/run.ts';
+import { documentTable, isNumeric, type Table, type TableCell } from '../render/view/table.ts';
+import type { OutputType } from './output.ts';
+import { openSummaryFile } from './summary-file.ts';
+
+/** Maximum number of rows in a table, so that the text stays readable in a merge request. */
+const ROWS_MAX = 30;
+
+/** Escapes Markdown syntax, because names come from users and targets. */
+const escaped = (text: string): string => sanitizeLine(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
+const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
+const cellText = ({ text, tone }: TableCell): string => (tone === 'bad' && text !== '' ? `**${escaped(text)}**` : escaped(text));
+
+function table(model: Table, rowsMax = ROWS_MAX): string[] {
+  const { columns, rows } = documentTable(model);
+  if (rows.length === 0) return [];
+  return [
+    '',
+    row(columns.map(({ title }) => title)),
+    row(columns.map((column) => (isNumeric(column) ? '---:' : '---'))),
+    ...rows.slice(0, rowsMax).map((cells) => row(cells.map(cellText))),
+  ];
+}
+
+/** Commands are written as indented code, which no content can terminate early. */
+const unhealedFaultLines = (summary: Summary): string[] =>
+  unhealedFaults(summary).flatMap(({ text, commands }) => {
+    const lines = commands.flatMap((command) => command.split('\n'));
+    return [`**${escaped(text)}**`, '', ...lines.map((line) => `    ${sanitizeLine(line)}`), ''];
+  });
+
+function impactLines({ faults, hosts = [] }: Summary): string[] {
+  const plays = faults?.plays.slice(0, ROWS_MAX) ?? [];
+  const sentences = faults === undefined ? [] : [...faults.searches.map(searchText), `${RECOVERY_NOTE} ${faults.method}`];
+  return [
+    ...table(impactTable(plays)),
+    ...plays.flatMap((play) => [
+      '',
+      `**${escaped(injectionName(play))}**: ${escaped(injectionText(play))}`,
+      ...injectionDetails(play).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
+    ]),
+    ...sentences.flatMap((sentence) => ['', escaped(sentence)]),
+    ...table(hostTable(hosts)),
+  ];
+}
+
+export function markdownText(summary: Summary): string {
+  const { run, verdict, thresholds } = summary;
+  const { text, hint } = mainReasonOf(summary);
+  return [
+    ...unhealedFaultLines(summary),
+    `### ${verdict.verdict.toUpperCase()}: ${escaped(run.scenario)}`,
+    '',
+    `${escaped(text)}${hint === null ? '' : ` (${escaped(hint)})`}`,
+    '',
+    `${formatDuration(run.durationMs)}, exit code ${verdict.exitCode}, run \`${run.runId.replace(/[^\w-]/g, '')}\``,
+    ...table(thresholdTable(thresholds), Number.POSITIVE_INFINITY),
+    ...impactLines(summary),
+    ...table(requestTable(overallRequests(summary))),
+    '',
+  ].join('\n');
+}
+
+export interface MarkdownComparisonInput {
+  readonly first: Summary;
+  readonly second: Summary;
+  /** Null if no budget was given. */
+  readonly budget: BudgetVerdict | null;
+  /** Explains why the runs are not comparable; null if they are. */
+  readonly warning: string | null;
+  readonly comparison?: RunComparisonResult;
+}
+
+const differenceLines = (comparison: RunComparisonResult): string[] => [
+  ...[comparisonSentence(comparison), ...comparison.notes].flatMap((text) => ['', escaped(text)]),
+  ...table(differenceTable(leadingDifferences(comparison))),
+];
+
+export function markdownComparison({ first, second, budget, warning, comparison }: MarkdownComparisonInput): string {
+  const word = budget === null ? 'Compared' : budgetOutcome(budget).word;
+  return [
+    `### ${word}: ${escaped(second.run.scenario)} compared with an earlier run`,
+    ...(budget === null ? [] : ['', escaped(budgetSentence(budget))]),
+    ...(budget?.obstacles ?? []).flatMap((text) => ['', escaped(text)]),
+    ...(warning === null ? [] : ['', escaped(warning)]),
+    ...table(budgetTable(budget?.results ?? [])),
+    ...(comparison === undefined ? [] : differenceLines(comparison)),
+    ...table(requestComparison(first, second)),
+    '',
+  ].join('\n');
+}
+
+export const markdown: OutputType = {
+  scope: 'summary',
+  about: 'FILE for the result as Markdown',
+  check(argument) {
+    const opened = openSummaryFile('md', argument);
+    return opened.ok ? ok((summary) => opened.value(markdownText(summary))) : opened;
+  },
+};

@@ -1,0 +1,47 @@
+// `--out otlp=URL`: each node exports its own metrics over OTLP/HTTP with JSON encoding, to an OpenTelemetry collector
+// or a compatible receiver. As with other OpenTelemetry exporters, headers come from OTEL_EXPORTER_OTLP_HEADERS. The
+// path /v1/metrics is appended if it is missing.
+
+import { ok } from '../../base/errors.ts';
+import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
+import { otlpMetrics, otlpRejection } from './codec/otlp-metrics.ts';
+import { outputUrl, parseOutputHeaders } from './address.ts';
+import type { OutputType } from './output.ts';
+import { createBatchSender } from './sender.ts';
+
+const NAME = 'otlp';
+const HEADERS = 'OTEL_EXPORTER_OTLP_HEADERS';
+const PATH = '/v1/metrics';
+
+/** OTLP/HTTP, "Retryable Response Codes". After any other error the batch is dropped, and the next one carries its cumulative totals. */
+const RETRYABLE: ReadonlySet<number> = new Set([429, 502, 503, 504]);
+
+const bodyOf = (snapshot: MetricSnapshot): Uint8Array => new TextEncoder().encode(JSON.stringify(otlpMetrics(snapshot)));
+
+export const otlp: OutputType = {
+  scope: 'node',
+  about: 'URL of an OTLP/HTTP receiver',
+  check(argument, { environment, random }) {
+    const url = outputUrl(NAME, argument);
+    if (!url.ok) return url;
+    const headers = parseOutputHeaders(HEADERS, environment(HEADERS));
+    if (!headers.ok) return headers;
+    const path = url.value.pathname.replace(/\/+$/, '');
+    url.value.pathname = path.endsWith(PATH) ? path : `${path}${PATH}`;
+    return ok((components) => {
+      const sender = createBatchSender({
+        ...components,
+        name: NAME,
+        random,
+        url: url.value.href,
+        rejection: otlpRejection,
+        isRetryable: (status) => RETRYABLE.has(status),
+        headers: { 'user-agent': 'quilt-swarm', ...headers.value, 'content-type': 'application/json' },
+      });
+      return {
+        push: (snapshot) => sender.push([bodyOf(snapshot)]),
+        finish: (snapshot, msMax) => sender.finish([bodyOf(snapshot)], msMax),
+      };
+    });
+  },
+};

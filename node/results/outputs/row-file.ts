@@ -1,0 +1,60 @@
+// A file to which rows are appended during a run. It is opened before the run starts, so that a wrong path is reported
+// early. If the disk fills up later, the output stops with a warning and the run continues.
+
+import { openSync, writeSync } from 'node:fs';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import type { OutputComponents } from './output.ts';
+
+/** Plain data, so that another thread can write to the file. The thread that opened it closes it. */
+export interface RowFile {
+  /** Name of the output. */
+  readonly name: string;
+  readonly path: string;
+  readonly fd: number;
+}
+
+export interface RowWriter {
+  add(text: string): void;
+  flush(): void;
+}
+
+/** About one write per window of a large node. Buffered text is lost if the process dies. */
+const BUFFER_CHARS_MAX = 64 * 1024;
+
+/** As in k6, an existing file is overwritten. */
+export function openRowFile(name: string, path: string): Result<RowFile> {
+  if (path === '') return fail({ code: 'QUILT_OUT', message: `--out ${name}= needs a file name`, hint: `--out ${name}=FILE` });
+  try {
+    return ok({ name, path, fd: openSync(path, 'w', 0o600) });
+  } catch (error) {
+    const message = `--out ${name}=${path} cannot be written: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_OUT', message, hint: 'choose a file in an existing folder that this user can write to' });
+  }
+}
+
+export function createRowWriter({ name, path, fd }: RowFile, note: OutputComponents['note']): RowWriter {
+  let waiting: string[] = [];
+  let chars = 0;
+  let hasFailed = false;
+  const flush = (): void => {
+    if (chars === 0) return;
+    const bytes = Buffer.from(waiting.join(''));
+    waiting = [];
+    chars = 0;
+    try {
+      for (let at = 0; at < bytes.length; ) at += writeSync(fd, bytes, at);
+    } catch (error) {
+      hasFailed = true;
+      note('warning', `--out ${name}=${path} stopped after a write error: ${(error as Error).message}`);
+    }
+  };
+  return {
+    add(text) {
+      if (hasFailed) return;
+      waiting.push(text);
+      chars += text.length;
+      if (chars >= BUFFER_CHARS_MAX) flush();
+    },
+    flush,
+  };
+}

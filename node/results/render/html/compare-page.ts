@@ -1,0 +1,98 @@
+// Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
+// confidence interval. The results come from runs.ts and evaluate.ts.
+
+import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
+import { type ComparedRun, type Difference, isLeading, type RunComparisonResult } from '../../compare/runs.ts';
+import { formatDuration } from '../../../stats/units.ts';
+import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
+import { outcomeOf } from '../view/outcome.ts';
+import { timeAxis, unitAxis } from './axis.ts';
+import { chart } from './chart.ts';
+import { htmlDocument } from './document.ts';
+import type { HtmlContent } from './html.ts';
+import { banner, grid, type HtmlTone, list, modelTable, note, table, titled } from './components.ts';
+
+/** A run with the result of comparing it with the first run. */
+export interface EvaluatedRun extends ComparedRun {
+  readonly comparison: RunComparisonResult;
+  readonly budget: BudgetVerdict | null;
+  /** Explains how the loads of the two runs differed; null if they were the same. */
+  readonly warning: string | null;
+}
+
+const CHARTS_MAX = 11;
+const METHOD = [
+  'The confidence intervals hold simultaneously at the 95 % level (Bonferroni correction). Each run is split into 24 time blocks, and the blocks of both runs are paired so that ramps cancel out. The standard error is estimated from the low-frequency components of the residuals (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). The interval is wider if the target drifts slowly.',
+  'Worse, better or changed: the interval excludes zero and the change is at least 2 %. Same: the whole interval lies within 5 %. Changes below 1 ms, or below 0.1 percentage points of a rate, are ignored.',
+  'The results apply only to these runs. More runs are needed to determine whether the build caused a difference, or the machine or time of day.',
+];
+
+function toneOf({ budget, comparison: { differences, notes } }: EvaluatedRun): HtmlTone {
+  if (budget !== null) return budgetOutcome(budget).tone;
+  if (differences.some(({ verdict }) => verdict === 'worse')) return 'bad';
+  return notes.length > 0 ? 'warn' : 'calm';
+}
+
+function outcome(run: EvaluatedRun): HtmlContent {
+  const { label, comparison, budget, warning } = run;
+  const notes = [budget?.obstacles.length === 0 ? budgetSentence(budget) : null, warning, ...comparison.notes].filter(
+    (text) => text !== null,
+  );
+  return banner(toneOf(run), `${label}: ${comparisonSentence(comparison)}`, list(notes));
+}
+
+function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): HtmlContent {
+  const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
+  const line = (index: number, stepMs: number, values: readonly (number | null)[]) => {
+    // Blocks shorter than a window are periodically empty, which is not a gap in the data.
+    const drawn = [...values.entries()].filter(([, value]) => value !== null || stepMs >= 1000);
+    const style = index === 0 ? ('dashed' as const) : ('line' as const);
+    return { name: runs[index]!.label, style, x: drawn.map(([at]) => (at + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
+  };
+  const ofRequests = differences.filter(({ of }) => of === 'request');
+  const others = ofRequests.length > 0 ? ofRequests : differences;
+  const relevant = [...differences.filter(isDifferent), ...ofRequests.filter(isLeading), ...others].filter(
+    ({ interval }) => interval !== null,
+  );
+  const charts = [...new Map(relevant.map((each) => [each.key, each])).values()]
+    .filter(({ key }) => runs.some(({ profile }) => profile?.[key]?.curve !== undefined))
+    .slice(0, CHARTS_MAX)
+    .map((each) => {
+      const lines = runs.map(({ profile, summary }, index) => {
+        const curve = profile?.[each.key]?.curve ?? [];
+        return line(index, summary.run.durationMs / curve.length, curve);
+      });
+      return chart({ title: differenceName(each), x, y: unitAxis(each.unit), lines });
+    });
+  const loads = runs.map(({ summary: { load } }, index) => line(index, load.curve.stepMs, load.curve.active));
+  return grid([chart({ title: 'active endpoints', x, y: unitAxis('count'), lines: loads }), ...charts]);
+}
+
+const differencesOf = ({ comparison }: EvaluatedRun, subject: Difference['of']): HtmlContent =>
+  modelTable(differenceTable(comparison.differences.filter(({ of }) => of === subject)), 12);
+
+export function comparePage(first: ComparedRun, others: readonly EvaluatedRun[]): string {
+  const runs = [first, ...others];
+  const each = (body: (run: EvaluatedRun) => HtmlContent): HtmlContent =>
+    others.map((run) => (others.length === 1 ? body(run) : titled(run.label, body(run))));
+  const rows = runs.map(({ label, summary: { run, verdict } }) => [
+    label,
+    run.scenario,
+    run.runId,
+    outcomeOf(verdict),
+    formatDuration(run.durationMs),
+  ]);
+  const differences = others.flatMap(({ comparison }) => comparison.differences);
+  return htmlDocument({
+    title: `${runs.at(-1)!.summary.run.scenario} compared`,
+    subtitle: `against ${first.label}`,
+    sections: [
+      { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'run verdict', '>length'], rows)] },
+      { title: 'Budgets', body: each(({ budget }) => modelTable(budgetTable(budget?.results ?? []), 12)) },
+      { title: 'Requests', body: each((run) => differencesOf(run, 'request')) },
+      { title: 'Over time', body: overlays(runs, differences) },
+      { title: 'Metrics', body: each((run) => differencesOf(run, 'metric')) },
+      { title: 'Method', body: METHOD.map(note) },
+    ],
+  });
+}

@@ -1,0 +1,93 @@
+// Renders the report of a run as one HTML file. The page is a pure function of the run's analysis, with the most
+// important sections first. Sections that do not apply to the run, such as media, meetings, faults or cost, are left
+// out.
+
+import type { Analysis } from '../../schemas/analysis-types.ts';
+import { targetsText } from '../../summary/target-addresses.ts';
+import { formatDuration, plural } from '../../../stats/units.ts';
+import { locationTable } from '../view/nodes.ts';
+import { overallRequests, requestTable } from '../view/requests.ts';
+import { eventTable } from '../view/run.ts';
+import { htmlDocument } from './document.ts';
+import { type HtmlContent, html } from './html.ts';
+import { code, collapsible, labeledValues, modelTable, note } from './components.ts';
+import { failuresSection, meetingsSection } from './run-failures.ts';
+import { latencySection } from './run-latency.ts';
+import { costSection, generatorSection, hostsSection } from './run-machines.ts';
+import { mediaSection } from './run-metrics.ts';
+import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
+import { reportContextOf } from './report-context.ts';
+
+function requestsSection({ summary }: Analysis): HtmlContent {
+  const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];
+  return [modelTable(requestTable(overallRequests(summary)), 12), collapsible('Requests by group', modelTable(requestTable(byGroup)))];
+}
+
+function locationsSection({ summary }: Analysis): HtmlContent {
+  const section = locationTable(summary);
+  return section.rows.length > 0 && [modelTable(section, 12), note(section.note)];
+}
+
+function timelineSection({ summary, markers }: Analysis): HtmlContent {
+  const events = [...summary.events, ...markers.map((marker) => ({ ...marker, level: 'info' as const }))];
+  events.sort((left, right) => left.atMs - right.atMs);
+  const before = events.filter(({ atMs }) => atMs < 0).length;
+  return [
+    collapsible(`${plural(before, 'event')} before the load began`, modelTable(eventTable(events.slice(0, before)))),
+    modelTable(eventTable(events.slice(before)), 30),
+  ];
+}
+
+function reproductionSection({
+  summary: { run, artifacts },
+  reproduction: { command, seed, bundleHash },
+  timeline,
+}: Analysis): HtmlContent {
+  const kept = (text: string | null): HtmlContent => (text === null ? 'not stored with this copy of the run' : code(text));
+  return [
+    command !== null && html`<pre>${command}</pre>`,
+    labeledValues([
+      ['Command', command === null && kept(command)],
+      ['Version', code(run.version)],
+      ['Seed', kept(seed)],
+      ['Plan hash', code(run.planHash)],
+      ['Bundle hash', kept(bundleHash)],
+      ['Artifact store', artifacts !== undefined && code(artifacts.store)],
+    ]),
+    note(
+      `Times are relative to the start of the load, in steps of ${formatDuration(timeline.stepMs)}. Percentiles come from merged histograms. ` +
+        'Long series keep the lowest and highest value of each column (min/max downsampling). A gap in a line means that nothing was measured.',
+    ),
+  ];
+}
+
+export function reportPage(analysis: Analysis): string {
+  const view = reportContextOf(analysis);
+  const { run, nodes } = analysis.summary;
+  const began =
+    run.startedWallMs === null ? 'never started' : `${new Date(run.startedWallMs).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
+  const tags = Object.entries(run.tags).map(([name, value]) => `${name}=${value}`);
+  return htmlDocument({
+    title: run.scenario,
+    target: run.targets?.length ? targetsText(run.targets) : undefined,
+    subtitle: [`Run ${run.runId}`, began, plural(nodes.filter(({ role }) => role === 'load').length, 'node'), ...tags].join(' · '),
+    sections: [
+      { title: 'Verdict', body: verdictSection(view) },
+      { title: 'Requests', body: requestsSection(view) },
+      { title: 'Thresholds', body: thresholdsSection(view) },
+      { title: 'Load', body: loadSection(view) },
+      { title: 'Biggest changes', body: changesSection(view) },
+      { title: 'Impact of faults', body: faultsSection(view) },
+      { title: 'Latency', body: latencySection(view) },
+      { title: 'Failures', body: failuresSection(view) },
+      { title: 'Locations', body: locationsSection(view) },
+      { title: 'Media quality', body: mediaSection(view) },
+      { title: 'Meetings', body: meetingsSection(view) },
+      { title: 'Generator health', body: generatorSection(view) },
+      { title: 'Hosts', body: hostsSection(view) },
+      { title: 'Cost', body: costSection(view) },
+      { title: 'Timeline', body: timelineSection(view) },
+      { title: 'How to reproduce', body: reproductionSection(view) },
+    ],
+  });
+}

@@ -1,0 +1,77 @@
+// The report sections on failures and meetings: errors by cause, endpoint type, region and node, and errors and poor
+// media by meeting. Errors of the target and of the load generator are never added together.
+
+import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
+import { formatNameList } from '../../impact/format.ts';
+import { POOR_SCORE_BELOW } from '../../../stats/session-rows.ts';
+import { formatCount, formatDuration, formatOffset, plural } from '../../../stats/units.ts';
+import { errorTable } from '../view/run.ts';
+import { type HtmlContent, html } from './html.ts';
+import { collapsible, grid, type LabeledValue, labeledValues, longTable, modelTable, note, table, titled } from './components.ts';
+import { formatPeriod, type ReportContext, sumColumns, timeChart } from './report-context.ts';
+
+function breakdown(what: string, all: readonly FailureRow[]): HtmlContent {
+  const rows = all.map(({ name, target, generator }) => [name, formatCount(target), formatCount(generator)]);
+  return rows.length > 0 && html`<div>${titled(`By ${what}`, longTable([what, '>target errors', '>generator errors'], rows, 8))}</div>`;
+}
+
+export function failuresSection(view: ReportContext): HtmlContent {
+  const { errors, run } = view.summary;
+  if (errors.targetTotal + errors.generatorTotal === 0)
+    return run.durationMs > 0 && note('No errors from the target or the load generator.');
+  const { byCause, byType, byRegion, byNode } = view.failures;
+  const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
+  const lines = [...causes].map(([name, columns]) => view.line(name, sumColumns(columns.map(({ perS }) => perS))));
+  return [
+    timeChart(view, 'Errors per second', 'count', lines),
+    grid([breakdown('cause', byCause), breakdown('endpoint type', byType), breakdown('region', byRegion), breakdown('node', byNode)]),
+    titled('Examples', modelTable(errorTable(errors), 8)),
+  ];
+}
+
+const SCORE = { audio: 'MOS', video: 'video score' } as const;
+
+function errorsPart({ groups, nodes, troubles }: MeetingRow): HtmlContent {
+  const rows = troubles.map(({ fromMs, toMs, causes }) => [formatPeriod(fromMs, toMs), causes.join(', ')]);
+  return [
+    labeledValues([
+      ['Groups with errors', formatNameList(groups)],
+      ['On nodes', formatNameList(nodes)],
+    ]),
+    table(['when', 'error causes in these groups at that time (all meetings)'], rows),
+  ];
+}
+
+const mediaPart = ({ groups, nodes, lowest, spans }: PoorMedia): HtmlContent =>
+  labeledValues([
+    ['Poor media', spans.map(({ fromMs, toMs }) => formatPeriod(fromMs, toMs)).join(', ')],
+    ...lowest.map(({ media, score, atMs }): LabeledValue => [`Lowest ${SCORE[media]}`, `${score.toFixed(2)} at ${formatOffset(atMs)}`]),
+    ['Received by', formatNameList(groups)],
+    ['On nodes', formatNameList(nodes)],
+  ]);
+
+function meetingDetails(row: MeetingRow): HtmlContent {
+  const { meeting, heldMs, troubledMs, media } = row;
+  const times = [
+    ...(troubledMs > 0 ? [`errors for ${formatDuration(troubledMs)}`] : []),
+    ...(media === undefined ? [] : [`poor media for ${formatDuration(media.poorMs)}`]),
+  ];
+  const scores = (media?.lowest ?? []).map((lowest) => `, ${SCORE[lowest.media]} down to ${lowest.score.toFixed(2)}`);
+  return collapsible(`Meeting ${meeting}: ${times.join(' and ')} of ${formatDuration(heldMs)}${scores.join('')}`, [
+    media !== undefined && mediaPart(media),
+    troubledMs > 0 && errorsPart(row),
+  ]);
+}
+
+export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } }: ReportContext): HtmlContent {
+  if (held === 0) return null;
+  const withPoor = poor > 0 && `, ${formatCount(poor)} with poor media`;
+  return [
+    html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${withPoor}.</p>`,
+    titled('Worst meetings', worst.map(meetingDetails)),
+    poor > 0 &&
+      note(
+        `Media is poor if a participant received audio with a MOS below ${POOR_SCORE_BELOW.audio}, or video with a score below ${POOR_SCORE_BELOW.video}.`,
+      ),
+  ];
+}

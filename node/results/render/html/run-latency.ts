@@ -1,0 +1,80 @@
+// The latency section of the report. The main metric of each endpoint type is shown as percentiles over time, as a heat
+// map and as a percentile spectrum. The spectrum uses HdrHistogram's axis, on which each additional nine has the same
+// width. All other metrics follow as tables.
+
+import { isMedia } from '../../analysis/quality.ts';
+import type { MetricSummary } from '../../schemas/summary-types.ts';
+import { ALL_GROUPS } from '../../aggregate/timeline-merged.ts';
+import { unitAxis } from './axis.ts';
+import { CHART_COLOR_COUNT, chart } from './chart.ts';
+import { heatMap } from './heat-map.ts';
+import type { Html, HtmlContent } from './html.ts';
+import { collapsible, grid, note, omittedNote, titled } from './components.ts';
+import { metricsContent } from './run-metrics.ts';
+import { gallery, type ReportContext, timeChart } from './report-context.ts';
+
+const OPEN_MAX = 1;
+/** The charts of one metric take up to 150 kB. */
+const DETAILED_MAX = 12;
+
+const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend' ? values.count : 0);
+
+/** Returns the latency metrics that have a heat map, sorted by sample count in descending order. */
+export const mainLatencies = ({ metrics, heat }: ReportContext): MetricSummary[] =>
+  metrics.filter((one) => heat.some(({ metric }) => metric === one.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
+
+function spectrumChart(view: ReportContext, { metric, unit }: MetricSummary): HtmlContent {
+  const spectra = view.spectra.filter((one) => one.metric === metric && one.count > 0).sort((left, right) => right.count - left.count);
+  const [whole] = spectra;
+  if (whole === undefined) return null;
+  const lines = spectra.slice(0, CHART_COLOR_COUNT).map(({ group, count, percentiles, values }) => ({
+    name: group === ALL_GROUPS ? 'all groups' : group,
+    // The largest of n samples is placed at the quantile 1 - 1/n, because the samples cannot resolve higher ones.
+    x: percentiles.map((percentile) => Math.log10(Math.min(count, 100 / (100 - percentile)))),
+    y: values,
+  }));
+  const max = Math.max(1, Math.ceil(Math.log10(whole.count)));
+  const ticks = Array.from({ length: max + 1 }, (_, nines) => nines).filter((nines) => nines % Math.ceil(max / 4) === 0);
+  const format = (nines: number): string => (nines === 0 ? 'min' : `p${(100 - 100 / 10 ** nines).toFixed(Math.max(0, nines - 2))}`);
+  const y = {
+    ...unitAxis(unit),
+    label: spectra.length > CHART_COLOR_COUNT ? `the ${CHART_COLOR_COUNT} of ${spectra.length} groups with the most samples` : '',
+  };
+  return chart({ title: 'Percentile spectrum', x: { min: 0, max, ticks, format }, y, lines });
+}
+
+function detailCharts(view: ReportContext, one: MetricSummary): HtmlContent {
+  const { overall = [], metrics } = view.timeline;
+  const whole = [...overall, ...metrics].find(({ metric }) => metric === one.metric);
+  const lines = (['p50', 'p95', 'p99'] as const).map((name) => view.line(name, whole?.[name] ?? []));
+  return [
+    note(one.help),
+    grid([
+      timeChart(view, 'Percentiles', one.unit, lines),
+      heatMap(view, one.metric),
+      timeChart(view, 'Slowest sample', one.unit, [{ ...view.line('max', whole?.max ?? []), color: 3 }]),
+      spectrumChart(view, one),
+    ]),
+  ];
+}
+
+function groupsChart(view: ReportContext, { metric, unit, help }: MetricSummary): Html | null {
+  const lines = view.timeline.metrics.filter((one) => one.metric === metric).map(({ group, p95 }) => view.line(group, p95 ?? []));
+  return timeChart(view, `${metric}, p95`, unit, lines, help);
+}
+
+export function latencySection(view: ReportContext): HtmlContent {
+  const main = mainLatencies(view);
+  const times = view.metrics.filter((one) => one.kind === 'trend' && one.unit === 'ms' && !isMedia(one));
+  const byGroup = gallery([...new Set([...main, ...times])], (one) => groupsChart(view, one), times.length);
+  const all = view.summary.categories.map(({ category, metrics }) => titled(category, metricsContent(metrics)));
+  return [
+    metricsContent(main),
+    main
+      .slice(0, DETAILED_MAX)
+      .map((one, index) => (index < OPEN_MAX ? titled : collapsible)(`${one.metric} in detail`, detailCharts(view, one))),
+    omittedNote(main.length - DETAILED_MAX, 'Heat maps'),
+    collapsible('All latencies over time, by group', byGroup),
+    collapsible('All metrics', all),
+  ];
+}

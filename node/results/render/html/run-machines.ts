@@ -1,0 +1,91 @@
+// The report sections on machines: the health of the load generator, the target's host metrics from scouts and metric
+// sources, and the cost.
+
+import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-types.ts';
+import { HOST_METRICS } from '../../../stats/metrics/host-metrics.ts';
+import { formatNameList } from '../../impact/format.ts';
+import { formatCount, formatPercent, formatUsd, plural } from '../../../stats/units.ts';
+import { hostTable } from '../view/faults.ts';
+import { byImportance, nodeTable } from '../view/nodes.ts';
+import type { ChartLine } from './chart.ts';
+import type { Html, HtmlContent } from './html.ts';
+import { collapsible, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
+import { missingList } from './run-outcome.ts';
+import { formatPeriod, gallery, isExternalSource, type ReportContext, timeChart } from './report-context.ts';
+
+/** The total is divided evenly among the sources. Each chart takes up to 80 kB. */
+const SOURCE_CHARTS_MAX = 48;
+const NODE_CHARTS_MAX = 12;
+
+function seriesChart(view: ReportContext, title: string, series: readonly ExternalSeries[]): Html | null {
+  const lines = series.map(({ tags, atMs, values }): ChartLine => {
+    const y = atMs.map((at, index) => (at < 0 || at > view.endMs ? null : (values[index] ?? null)));
+    return { name: Object.values(tags).join(' '), x: atMs, y };
+  });
+  return timeChart(view, title, series[0]?.unit ?? 'count', lines);
+}
+
+function readingCharts(view: ReportContext, { series, missing }: MetricSourceData, chartsMax: number): HtmlContent {
+  const named = [...Map.groupBy(series, ({ name }) => name)];
+  const charts = gallery(named.slice(0, chartsMax), ([name, all]) => seriesChart(view, name, all));
+  return [missingList(missing), charts, omittedNote(named.length - chartsMax, 'Charts')];
+}
+
+export function generatorSection(view: ReportContext): HtmlContent {
+  const { nodes, integrity } = view.summary;
+  const machines = view.sources.find(({ source }) => source === 'nodes');
+  const periods = view.tainted.map((one) => [
+    formatPeriod(one.fromMs, one.toMs),
+    formatNameList(one.nodes),
+    one.reasons.join(', '),
+    formatCount(one.windows),
+  ]);
+  const charts = view.generator.map(({ name, unit, values }) => timeChart(view, name, unit, [view.line('worst load node', values)]));
+  return [
+    note(
+      `A window holds one second of measurements from one node. It is tainted if the node was too busy to measure accurately. Tainted in this run: ` +
+        `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.`,
+    ),
+    grid(charts),
+    machines !== undefined && collapsible('By node', readingCharts(view, machines, NODE_CHARTS_MAX)),
+    titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], periods, 6)),
+    titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
+  ];
+}
+
+function scoutCharts(view: ReportContext): HtmlContent {
+  const columns = view.timeline.hosts ?? [];
+  const ordered = HOST_METRICS.flatMap(({ name }) => columns.filter(({ metric }) => metric === name));
+  // The series of an exporter are unrelated to each other, so each gets its own chart.
+  const byTitle = Map.groupBy(
+    ordered,
+    ({ metric, service, kind }) => `${metric.startsWith('host_exporter') ? service : metric}${kind === 'counter' ? ' per second' : ''}`,
+  );
+  const nonZero = [...byTitle].filter(([, all]) => all.some(({ values }) => values.some(Boolean)));
+  return gallery(nonZero, ([title, all]) => {
+    const lines = all.map(({ host, service, values }) => view.line(`${host} ${service}`, values));
+    return timeChart(view, title, all[0]?.unit ?? 'count', lines, HOST_METRICS.find(({ name }) => name === all[0]?.metric)?.help);
+  });
+}
+
+export function hostsSection(view: ReportContext): HtmlContent {
+  const outside = view.sources.filter(isExternalSource);
+  const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, outside.length));
+  return [
+    titled('Measured by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
+    outside.map((reading) => titled(`Source: ${reading.source}`, readingCharts(view, reading, chartsMax))),
+  ];
+}
+
+export function costSection({ summary: { spending } }: ReportContext): HtmlContent {
+  if (spending === null) return null;
+  return [
+    tiles([
+      ['This run', formatUsd(spending.usd)],
+      ['Per hour, at the final rate', formatUsd(spending.usdPerHour)],
+      ['Limit', spending.limitUsd === null ? 'none' : formatUsd(spending.limitUsd)],
+      ['Machines with a price', formatCount(spending.machines)],
+    ]),
+    note("Estimated from the price tables for instances and traffic. The provider's bill may differ."),
+  ];
+}

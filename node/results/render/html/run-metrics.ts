@@ -1,0 +1,32 @@
+// The metric tables and the media quality section of the report.
+
+import { isMedia } from '../../analysis/quality.ts';
+import type { MetricSummary } from '../../schemas/summary-types.ts';
+import { browserTable, metricTables, worstStreamTable } from '../view/metrics.ts';
+import type { Html, HtmlContent } from './html.ts';
+import { collapsible, modelTable, titled } from './components.ts';
+import { gallery, type ReportContext, timeChart } from './report-context.ts';
+
+export function metricsContent(metrics: readonly MetricSummary[]): HtmlContent {
+  const { scores, trends, scalars } = metricTables(metrics);
+  return [scores, trends, scalars].map((table) => modelTable(table));
+}
+
+/** Draws one line for each group. */
+function qualityChart(view: ReportContext, { metric, kind, unit, help }: MetricSummary): Html | null {
+  const series = view.quality.filter(({ name }) => name === metric);
+  const lines = series.map(({ tags, atMs, values }) => ({ name: tags.group ?? '', x: atMs, y: values }));
+  return timeChart(view, `${metric}, ${kind === 'rate' ? 'rate' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
+}
+
+export function mediaSection(view: ReportContext): HtmlContent {
+  const rank = ({ unit, kind }: MetricSummary): number => (unit === 'mos' ? 0 : kind === 'rate' ? 1 : 2);
+  const media = view.metrics.filter(isMedia).sort((left, right) => rank(left) - rank(right));
+  const [streams, browsers] = [worstStreamTable(view.summary), browserTable(view.summary)];
+  return [
+    gallery(media, (one) => qualityChart(view, one)),
+    metricsContent(media),
+    collapsible(`${streams.title}: ${streams.note}`, modelTable(streams)),
+    titled(`${browsers.title}: ${browsers.note}`, modelTable(browsers)),
+  ];
+}

@@ -1,0 +1,88 @@
+// Renders a trend as an HTML page: step changes and drifts, a chart of each metric across the runs, and the list of runs.
+
+import { RUNS_MIN } from '../../trend/steps.ts';
+import { hasRegressed } from '../../trend/trend.ts';
+import type { Trend, TrendDrift, TrendMetric, TrendStep } from '../../trend/types.ts';
+import {
+  formatChangeInterval,
+  formatChangeLevels,
+  formatChangeSize,
+  formatChangeState,
+  formatDriftRange,
+  trendFinding,
+  trendScope,
+} from '../../trend/format.ts';
+import { unitAxis } from './axis.ts';
+import { chart } from './chart.ts';
+import { htmlDocument } from './document.ts';
+import type { HtmlContent } from './html.ts';
+import { badge, banner, grid, longTable, note, omittedNote } from './components.ts';
+
+/** Maximum number of charts in one section. */
+const CHARTS_MAX = 24;
+
+function metricChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendMetric): HtmlContent {
+  const steps = all.filter((step) => step.what === what).reverse();
+  const numbers = runs.map((_, index) => index + 1);
+  const level = {
+    name: 'level',
+    x: [1, ...steps.flatMap(({ run }) => [run + 0.5, run + 0.5]), runs.length],
+    y: [steps[0]?.before ?? null, ...steps.flatMap(({ before, after }) => [before, after]), steps.at(-1)?.after ?? null],
+  };
+  const slopes = drifts
+    .filter((drift) => drift.what === what)
+    .map(({ fromRun, toRun, before, after }) => ({ name: 'drift', x: [fromRun + 1, toRun + 1], y: [before, after] }));
+  const ticks = numbers.filter((number) => number % Math.ceil(runs.length / 6) === 0);
+  return chart({
+    title: what,
+    x: { format: String, label: 'run', min: 0.5, max: runs.length + 0.5, ticks },
+    y: unitAxis(unit),
+    lines: [{ name: 'run', x: numbers, y: values, style: 'points' }, ...(steps.length === 0 || slopes.length > 0 ? slopes : [level])],
+    annotations: steps.map((step) => ({ at: step.run + 0.5, text: `${runs[step.run]!.label}: ${formatChangeSize(step)}` })),
+  });
+}
+
+const changeCells = (change: TrendStep | TrendDrift): HtmlContent[] => [
+  change.what,
+  formatChangeSize(change),
+  badge(change.state === 'undone' ? 'calm' : change.isWorse ? 'bad' : 'good', formatChangeState(change)),
+  formatChangeLevels(change),
+  formatChangeInterval(change),
+  change.p < 0.001 ? '< 0.001' : change.p.toFixed(3),
+];
+
+const changeHeaders = (kind: string): string[] => ['Metric', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
+
+export function trendPage(trend: Trend): string {
+  const { runs, steps, drifts, figures } = trend;
+  const charts = (shown: readonly TrendMetric[]): HtmlContent => [
+    grid(shown.slice(0, CHARTS_MAX).map((figure) => metricChart(trend, figure))),
+    omittedNote(shown.length - CHARTS_MAX, 'Charts'),
+  ];
+  const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
+  const others = figures.filter((figure) => !changed.has(figure) && figure.values.some(Boolean));
+  const tone = hasRegressed(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
+  const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
+  const driftRows = drifts.map((drift) => [formatDriftRange(trend, drift), ...changeCells(drift)]);
+  const timeOf = (wallMs: number): string => new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ');
+  const runRows = runs.map(({ label, startedWallMs, where }, index) => [index + 1, label, timeOf(startedWallMs), where]).reverse();
+  const leftRows = trend.leftOut.map(({ where, why }) => [where, why]).reverse();
+  return htmlDocument({
+    title: `Trend of ${trend.scenario}`,
+    sections: [
+      {
+        title: 'Steps and drifts',
+        body: [
+          banner(tone, trendFinding(trend), trendScope(trend)),
+          longTable(['Build', ...changeHeaders('Step'), 'Build before'], stepRows),
+          longTable(['Builds', ...changeHeaders('Drift')], driftRows),
+          note(trend.method),
+          charts([...changed]),
+        ],
+      },
+      { title: 'Excluded runs', body: longTable(['Run', 'Reason'], leftRows) },
+      { title: 'Unchanged metrics', body: charts(others) },
+      { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Location'], runRows) },
+    ],
+  });
+}

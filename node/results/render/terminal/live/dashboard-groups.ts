@@ -1,0 +1,102 @@
+// The groups in the live view: one line each with a bar of the active endpoints, the request rate, p95 and errors. A full
+// bar is the group's own planned peak.
+
+import { sanitizeLine } from '../../../../base/sanitize-text.ts';
+import type { DashboardGroup } from '../../../schemas/summary-types.ts';
+import { formatCount, formatMs, formatRate, plural } from '../../../../stats/units.ts';
+import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
+import type { Style } from '../style.ts';
+import { displayWidth, padLeft, padRight, truncate } from '../text.ts';
+
+const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
+const BAR_MIN = 8;
+const BAR_MAX = 40;
+
+/** Active endpoints are solid, planned ones beyond them are shaded, and the rest is dotted. */
+function bar(active: number, planned: number, peak: number, width: number, style: Style): string {
+  const scale = Math.max(peak, planned, active, 1);
+  const eighths = Math.round((active / scale) * width * 8);
+  const full = Math.floor(eighths / 8);
+  const part = EIGHTHS[eighths % 8]!;
+  const solid = '█'.repeat(full) + part;
+  const filled = full + (part === '' ? 0 : 1);
+  const shaded = Math.max(0, Math.round((planned / scale) * width) - filled);
+  const isBehind = planned - active > Math.max(1, planned * 0.05);
+  const paint = isBehind ? style.warn : style.good;
+  return paint(solid) + style.dim('░'.repeat(shaded) + '·'.repeat(Math.max(0, width - filled - shaded)));
+}
+
+interface Cells {
+  readonly name: string;
+  readonly type: string;
+  readonly count: string;
+  readonly rate: string;
+  readonly latency: string;
+  readonly errors: string;
+}
+
+export const groupCells = (group: DashboardGroup): Cells => ({
+  name: truncate(sanitizeLine(group.group), 18),
+  type: truncate(sanitizeLine(group.type), 10),
+  count: `${formatCount(group.active)}/${formatCount(group.planned)}`,
+  rate: group.ratePerS === null ? '' : `${formatRate(group.ratePerS)}/s`,
+  latency: group.p95Ms === null ? '' : `p95 ${formatMs(group.p95Ms)}`,
+  errors: group.errorsPerS >= 0.05 ? `${formatRate(group.errorsPerS)} err/s` : '',
+});
+
+export function groupLines(groups: readonly DashboardGroup[], columns: number, style: Style, history: DashboardHistory): string[] {
+  const cells = groups.map(groupCells);
+  const widest = (read: (cell: Cells) => string): number => cells.reduce((width, cell) => Math.max(width, displayWidth(read(cell))), 0);
+  const widths = { name: widest(({ name }) => name), type: widest(({ type }) => type), count: widest(({ count }) => count) };
+  // Minimum widths keep the columns from shifting as the values grow.
+  const rateWidth = Math.max(
+    9,
+    widest(({ rate }) => rate),
+  );
+  const latencyWidth = Math.max(
+    11,
+    widest(({ latency }) => latency),
+  );
+  const errorWidth = widest(({ errors }) => errors);
+  const fixed = (withType: boolean, withErrors: boolean): number =>
+    1 +
+    widths.name +
+    (withType ? 2 + widths.type : 0) +
+    2 +
+    2 +
+    widths.count +
+    2 +
+    rateWidth +
+    2 +
+    latencyWidth +
+    (withErrors ? 2 + errorWidth : 0) +
+    1;
+  const hasErrors = errorWidth > 0 && columns - fixed(false, true) >= BAR_MIN;
+  const hasType = columns - fixed(true, hasErrors) >= BAR_MIN + 4;
+  const spare = columns - fixed(hasType, hasErrors) - (SPARK_COLUMNS + 2);
+  const hasSparks = history.groups.size > 0 && spare >= BAR_MIN * 2;
+  const barWidth = Math.max(0, Math.min(BAR_MAX, hasSparks ? spare : columns - fixed(hasType, hasErrors)));
+  return groups.map((group, index) => {
+    const cell = cells[index]!;
+    const parts = [padRight(style.name(cell.name), widths.name)];
+    if (hasType) parts.push(padRight(style.dim(cell.type), widths.type));
+    if (barWidth >= BAR_MIN) parts.push(bar(group.active, group.planned, group.peak, barWidth, style));
+    parts.push(
+      padLeft(cell.count, widths.count),
+      padLeft(cell.rate, rateWidth),
+      padRight(padLeft(cell.latency, latencyWidth), latencyWidth),
+    );
+    if (hasSparks) parts.push(style.dim(padRight(sparkline(history.groups.get(group.group) ?? []), SPARK_COLUMNS)));
+    if (hasErrors) parts.push(style.bad(padLeft(cell.errors, errorWidth)));
+    const line = ` ${parts.join('  ')}`.trimEnd();
+    return displayWidth(line) <= columns ? line : ` ${truncate(`${cell.name} ${cell.count} ${cell.rate} ${cell.latency}`, columns - 1)}`;
+  });
+}
+
+export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
+  const active = hidden.reduce((sum, group) => sum + group.active, 0);
+  const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
+  return style.dim(
+    truncate(` … ${plural(hidden.length, 'more group')}, endpoints ${formatCount(active)}/${formatCount(planned)}`, columns),
+  );
+}

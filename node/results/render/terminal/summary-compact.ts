@@ -1,0 +1,102 @@
+// Renders the default summary of a run. The tables come first and the verdict last, followed by the totals and the
+// location of the report, so that these stay on the screen. Every list has a limit and counts what it leaves out, except
+// for thresholds that are not met, reasons for the verdict, and faults that were not healed.
+
+import { shellJoin } from '../../../base/shell-quote.ts';
+import { mainReasonOf } from '../../summary/main-reason.ts';
+import { qualityValues } from '../../summary/quality-metrics.ts';
+import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
+import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
+import { qualityLines } from './quality-lines.ts';
+import { compactImpactLines, unhealedFaultLines } from './summary-faults.ts';
+import { compactErrorLines } from './summary-health.ts';
+import { categoryLines, thresholdLines } from './summary-metrics.ts';
+import { compactRequestLines } from './summary-requests.ts';
+import { labeled, totalLines } from './summary-totals.ts';
+import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
+
+const COLUMNS_MAX = 100;
+/** Target height of the summary. The table of requests gets the lines that the other sections leave. */
+const LINES_GOAL = 60;
+const LINES_GOAL_ONE_GROUP = 30;
+const THRESHOLDS_SHOWN = 10;
+const PROGRAM_METRICS_SHOWN = 6;
+/** Categories whose metrics the user's own program defines, and that no other section covers. */
+const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
+
+export interface CompactFormat extends TerminalFormat {
+  /** The caller writes the HTML report itself, so the summary does not print the command for it. */
+  readonly writesHtml?: boolean;
+}
+
+function mediaLines({ categories }: Summary, page: TerminalPage): string[] {
+  const quality = categories
+    .map(({ category, metrics }) => ({
+      type: category,
+      values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
+    }))
+    .filter(({ values }) => values.length > 0);
+  if (quality.length === 0) return [];
+  return [
+    heading('QUALITY', '', page),
+    ...qualityLines(quality, page.width - 6, page.style)
+      .flat()
+      .map((line) => `    ${line}`),
+  ];
+}
+
+function programMetricLines(summary: Summary, page: TerminalPage): string[] {
+  const all = summary.categories.filter(({ category }) => PROGRAM_CATEGORIES.includes(category)).flatMap(({ metrics }) => metrics);
+  if (all.length === 0) return [];
+  const metrics = all.slice(0, PROGRAM_METRICS_SHOWN).map((metric) => ({ ...metric, groups: [] }));
+  return [
+    ...categoryLines({ categories: [{ category: 'metrics', metrics }] }, page).flat(),
+    ...omittedLines(all.length - metrics.length, 'metric', page),
+  ];
+}
+
+/** The reasons that the main reason does not already quote. */
+function otherReasons(summary: Summary): VerdictReason[] {
+  const { text } = mainReasonOf(summary);
+  return summary.verdict.reasons.filter(({ message }) => !text.includes(message));
+}
+
+/** Notes do not affect the verdict, so they are printed above it and cannot push it off the screen. */
+function noteLines(summary: Summary, page: TerminalPage): string[] {
+  const notes = otherReasons(summary).filter(({ level }) => level === 'note');
+  return notes.length === 0 ? [] : [heading('NOTES', '', page), ...notes.flatMap((note) => reasonLines(note, page))];
+}
+
+function verdictLines(summary: Summary, page: TerminalPage): string[] {
+  const reasons = otherReasons(summary).filter(({ level }) => level !== 'note');
+  return [headline(summary, page), ...mainReasonLines(summary, page), ...reasons.flatMap((reason) => reasonLines(reason, page))];
+}
+
+function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, page: TerminalPage): string[] {
+  const path = reportPath(summary);
+  if (path === null) return [];
+  return [
+    ...labeled('report', [path], page),
+    ...(writesHtml ? [] : labeled('HTML page', [shellJoin('quilt-swarm', 'report', path)], page)),
+    ...labeled('details', ['see summary.txt, or use --summary-mode full'], page),
+  ];
+}
+
+/** Returns the lines without line endings. */
+export function renderCompactSummary(summary: Summary, format: CompactFormat): string[] {
+  const page = createPage(format, COLUMNS_MAX);
+  const above = joinSections([unhealedFaultLines(summary, page)]);
+  const below = joinSections([
+    programMetricLines(summary, page),
+    mediaLines(summary, page),
+    compactImpactLines(summary, page),
+    compactErrorLines(summary, page),
+    noteLines(summary, page),
+    thresholdLines(summary, page, THRESHOLDS_SHOWN),
+    verdictLines(summary, page),
+    [...totalLines(summary, page), ...reportLines(summary, format, page)],
+  ]);
+  const linesGoal = summary.load.groups.length > 1 ? LINES_GOAL : LINES_GOAL_ONE_GROUP;
+  const requests = joinSections([compactRequestLines(summary, page, linesGoal - above.length - below.length - 1)]);
+  return [...above, ...requests, ...below].map((line) => line.trimEnd());
+}

@@ -1,0 +1,158 @@
+// The errors, locations, nodes and events in a terminal summary. Long lists keep their most important items and count
+// the others.
+
+import { sanitizeLine } from '../../../base/sanitize-text.ts';
+import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
+import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../../stats/units.ts';
+import { locationTable, nodeTable } from '../view/nodes.ts';
+import { errorTable, eventTable } from '../view/run.ts';
+import { omittedLines, type TerminalPage } from './page.ts';
+import { sectionHeading, sectionLines, tableLines } from './sections.ts';
+import { displayWidth, truncate, wrap } from './text.ts';
+
+const CAUSES_SHOWN = 12;
+const COMPACT_CAUSES_SHOWN = 4;
+const GROUPS_SHOWN = 3;
+const NODES_SHOWN = 12;
+const LOCATIONS_SHOWN = 16;
+const EVENTS_SHOWN = 16;
+
+interface Cause {
+  readonly side: 'target' | 'generator';
+  readonly cause: string;
+  readonly example: string;
+  readonly groups: string[];
+  count: number;
+}
+
+/** Sums each cause over all groups, and sorts by count in descending order. The example comes from the group with the most errors. */
+function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
+  const merged = new Map<string, Cause>();
+  for (const { side, group, cause, count, example } of causes) {
+    const found = merged.get(`${side} ${cause}`) ?? { side, cause, example, groups: [], count: 0 };
+    merged.set(`${side} ${cause}`, found);
+    found.count += count;
+    found.groups.push(group);
+  }
+  return [...merged.values()].sort((left, right) => right.count - left.count);
+}
+
+/** Prints one line for each cause, with the example below it so that it fits a narrow terminal. */
+export function compactErrorLines({ errors, load }: Summary, page: TerminalPage): string[] {
+  if (errors.targetTotal + errors.generatorTotal === 0) return [];
+  const { style, truncateAt } = page;
+  const causes = causesOverGroups(errors);
+  const shown = causes.slice(0, COMPACT_CAUSES_SHOWN);
+  const countWidth = formatCount(shown[0]?.count ?? 0).length;
+  const room = truncateAt - countWidth - 8;
+  const lines = shown.flatMap(({ side, cause, example, groups, count }) => {
+    const name = truncate(sanitizeLine(cause), room);
+    const inGroups =
+      load.groups.length > 1 ? ` in ${truncatedList(groups, GROUPS_SHOWN, (rest) => ` and ${plural(rest, 'more group')}`)}` : '';
+    const where = truncate(sanitizeLine(`${side === 'generator' ? ' (load generator)' : ''}${inGroups}`), room - displayWidth(name));
+    const [first = '', ...rest] = wrap(sanitizeLine(example), room);
+    const exampleLines = [first, truncate(rest.join(' '), room)].filter((line) => line !== '');
+    return [
+      `    ${style.bold(formatCount(count).padStart(countWidth))}  ${style.bad(name)}${where}`,
+      ...exampleLines.map((line) => `    ${' '.repeat(countWidth)}  ${style.dim(line)}`),
+    ];
+  });
+  // summary.json lists a limited number of causes by group; the totals count all errors.
+  const hidden = errors.targetTotal + errors.generatorTotal - shown.reduce((sum, { count }) => sum + count, 0);
+  return [sectionHeading(errorTable(errors), page), ...lines, ...omittedLines(hidden, 'error', page)];
+}
+
+export function errorLines({ errors }: Summary, page: TerminalPage): string[] {
+  if (errors.targetTotal + errors.generatorTotal === 0) return [];
+  const section = errorTable({ ...errors, causes: errors.causes.slice(0, CAUSES_SHOWN) });
+  return [sectionHeading(section, page), ...tableLines(section, page), ...omittedLines(errors.causes.length - CAUSES_SHOWN, 'cause', page)];
+}
+
+export function locationLines(summary: Summary, page: TerminalPage): string[] {
+  const section = locationTable(summary);
+  return [
+    ...sectionLines({ ...section, rows: section.rows.slice(0, LOCATIONS_SHOWN) }, page),
+    ...omittedLines(section.rows.length - LOCATIONS_SHOWN, 'location', page),
+  ];
+}
+
+/**
+ * Selects the nodes to show. The committee is always included. Lost nodes can fill only part of the table, so that the
+ * most tainted or latest nodes also appear.
+ */
+function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
+  if (nodes.length <= NODES_SHOWN) return nodes;
+  const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
+  const others = nodes
+    .filter((node) => !committee.includes(node))
+    .sort((left, right) => right.windowsTainted - left.windowsTainted || right.latenessMsP99Max - left.latenessMsP99Max);
+  const rows = Math.max(NODES_SHOWN - committee.length, NODES_SHOWN / 2);
+  const survivors = others.filter(({ state }) => state !== 'lost');
+  const keptFree = Math.min(Math.floor(rows / 2), survivors.filter(({ windowsTainted }) => windowsTainted > 0).length);
+  const lost = others.filter(({ state }) => state === 'lost').slice(0, rows - keptFree);
+  return [...committee, ...lost, ...survivors.slice(0, rows - lost.length)];
+}
+
+/** Counts the lost and tainted nodes if the table is truncated. */
+function problemCountsText(nodes: readonly NodeSummary[]): string {
+  if (nodes.length <= NODES_SHOWN) return '';
+  const lost = nodes.filter(({ state }) => state === 'lost').length;
+  const tainted = nodes.filter(({ windowsTainted }) => windowsTainted > 0).length;
+  return `${lost === 0 ? '' : ` · ${formatCount(lost)} lost`}${tainted === 0 ? '' : ` · ${formatCount(tainted)} tainted`}`;
+}
+
+/** Sorts witnesses first, and then by name in numeric order (node-2 before node-10). */
+const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
+  Number(left.role === 'load') - Number(right.role === 'load') || left.name.localeCompare(right.name, 'en', { numeric: true });
+
+function integrityNotes({ integrity }: Summary, { style, truncateAt }: TerminalPage): string[] {
+  const notes: string[] = [];
+  const where = integrity.gaps.slice(0, 4).map(({ name, from, to, seconds }) => {
+    const length = seconds === null ? 'unknown length' : `${to === null ? 'at most ' : ''}${formatCount(seconds)} s`;
+    return `${name} ${to === null ? `from ${from} on` : from === to ? from : `${from} to ${to}`} (${length})`;
+  });
+  if (where.length > 0)
+    notes.push(
+      `windows missing: ${where.join(', ')}${integrity.gaps.length > 4 ? `, ${plural(integrity.gaps.length - 4, 'more gap')}` : ''}`,
+    );
+  const reasons = Object.entries(integrity.taintedReasons);
+  if (reasons.length > 0)
+    notes.push(
+      `${formatPercent(integrity.taintedShare)} of the windows with load are tainted: ${reasons.map(([reason, count]) => `${reason} (${count})`).join(', ')}`,
+    );
+  if (integrity.discardedWindows > 0)
+    notes.push(`${plural(integrity.discardedWindows, 'window')} not counted: another node owned the same shard`);
+  const { series, errors, outOfRange } = integrity.overflow;
+  if (series > 0) notes.push(`${formatCount(series)} samples are counted under {overflow:true}: too many distinct tags`);
+  if (errors > 0) notes.push(`${formatCount(errors)} errors are counted under "other": too many causes`);
+  if (outOfRange > 0) notes.push(`${formatCount(outOfRange)} values were negative or not numbers and are counted as 0`);
+  return notes.flatMap((note) =>
+    wrap(sanitizeLine(note), truncateAt - 8).map((line, index) => `    ${index === 0 ? style.warn('!') : ' '} ${line}`),
+  );
+}
+
+export function nodeLines(summary: Summary, page: TerminalPage): string[] {
+  const { nodes, integrity } = summary;
+  if (nodes.length === 0) return [];
+  const shown = chooseNodes(nodes).toSorted(byRoleAndName);
+  const skew = integrity.startSkewMsP99 === null ? '' : ` · start skew p99 ${formatMs(integrity.startSkewMsP99)}`;
+  const note = `${plural(nodes.filter(({ role }) => role === 'load').length, 'load node')}${problemCountsText(nodes)}${skew}`;
+  return [
+    ...sectionLines({ ...nodeTable(shown), note }, page),
+    ...omittedLines(nodes.length - shown.length, 'node', page),
+    ...integrityNotes(summary, page),
+  ];
+}
+
+/** Selects the latest warnings and errors, fills up with the latest informational events, and keeps the time order. */
+function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
+  const important = events.filter(({ level }) => level !== 'info').slice(-EVENTS_SHOWN);
+  const informational = events.filter(({ level }) => level === 'info').slice(-(EVENTS_SHOWN - important.length) || events.length);
+  const chosen = new Set(important.length >= EVENTS_SHOWN ? important : [...important, ...informational]);
+  return events.filter((event) => chosen.has(event));
+}
+
+export function eventLines({ events }: Summary, page: TerminalPage): string[] {
+  const shown = chooseEvents(events);
+  return [...sectionLines(eventTable(shown), page), ...omittedLines(events.length - shown.length, 'event', page)];
+}

@@ -1,0 +1,73 @@
+// The totals below the verdict of a compact summary: requests, checks, load, cost and artifacts, one labeled line each.
+
+import { sanitizeLine } from '../../../base/sanitize-text.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
+import { formatCount, formatMs, formatPercent, formatRate, plural, truncatedList } from '../../../stats/units.ts';
+import { failureRate } from '../view/requests.ts';
+import { artifactStateText, costText } from '../view/run.ts';
+import type { TerminalPage } from './page.ts';
+import { artifactWarnings } from './summary-artifacts.ts';
+import { padRight, wrap, wrapItems } from './text.ts';
+
+const LABEL_WIDTH = 11;
+const FAILED_CHECKS_SHOWN = 3;
+const ARTIFACT_GAPS_SHOWN = 2;
+
+export const labeled = (label: string, lines: readonly string[], { style }: TerminalPage): string[] =>
+  lines.map((line, index) => `    ${padRight(style.dim(index === 0 ? label : ''), LABEL_WIDTH)}${line}`);
+
+function requestItems({ requests }: Summary): string[] {
+  if (requests?.total === undefined) return [];
+  const { count, ratePerS, failed, p95 } = requests.total;
+  const failedRate = failureRate(requests.total);
+  return [
+    formatCount(count),
+    `${formatRate(ratePerS)}/s`,
+    ...(failedRate === null ? [] : [`${formatPercent(failedRate)} failed${failed === 0 ? '' : ` (${formatCount(failed)})`}`]),
+    ...(p95 === null ? [] : [`p95 ${formatMs(p95)}`]),
+  ];
+}
+
+function checkText({ categories }: Summary): string | null {
+  const checks = (categories.find(({ category }) => category === 'checks')?.metrics ?? []).flatMap(({ tags, values }) =>
+    values.kind === 'rate' ? [{ name: tags.check, failed: values.total - values.pass, total: values.total }] : [],
+  );
+  const all = checks.find(({ name }) => name === undefined);
+  if (all === undefined) return null;
+  const passed = `${formatPercent((all.total - all.failed) / all.total)} of ${formatCount(all.total)} passed`;
+  const failing = checks
+    .filter(({ name, failed }) => name !== undefined && failed > 0)
+    .sort((left, right) => right.failed - left.failed)
+    .map(({ name, failed }) => `"${sanitizeLine(name!)}" (${formatCount(failed)})`);
+  return failing.length === 0 ? passed : `${passed}; failed: ${truncatedList(failing, FAILED_CHECKS_SHOWN, (rest) => ` and ${rest} more`)}`;
+}
+
+function loadItems({ run, load: { total }, nodes }: Summary): string[] {
+  if (run.startedWallMs === null) return [];
+  const loadNodes = nodes.filter(({ role }) => role === 'load');
+  const lost = loadNodes.filter(({ state }) => state === 'lost').length;
+  return [
+    `${formatCount(total.started)} started`,
+    ...(total.failed === 0 ? [] : [`${formatCount(total.failed)} failed`]),
+    `peak ${formatCount(total.activePeak)}${total.activePeak < total.activePeakPlanned ? ` of ${formatCount(total.activePeakPlanned)} planned` : ''}`,
+    ...(loadNodes.length === 0 ? [] : [`on ${plural(loadNodes.length, 'node')}${lost === 0 ? '' : ` (${formatCount(lost)} lost)`}`]),
+  ];
+}
+
+export function totalLines(summary: Summary, page: TerminalPage): string[] {
+  const room = page.truncateAt - LABEL_WIDTH - 6;
+  const sentence = (text: string | null): string[] => (text === null ? [] : wrap(text, room));
+  const { artifacts } = summary;
+  return [
+    ...labeled('requests', wrapItems(requestItems(summary), room).map(page.style.bold), page),
+    ...labeled('checks', sentence(checkText(summary)), page),
+    ...labeled('endpoints', wrapItems(loadItems(summary), room), page),
+    ...labeled('cost', sentence(costText(summary)), page),
+    ...(artifacts === undefined
+      ? []
+      : [
+          ...labeled('artifacts', [sanitizeLine(artifacts.store), artifactStateText(artifacts)], page),
+          ...artifactWarnings(artifacts, ARTIFACT_GAPS_SHOWN, page),
+        ]),
+  ];
+}

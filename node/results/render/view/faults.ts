@@ -1,0 +1,37 @@
+// The tables of fault impact and of the hosts that scouts monitored. The cell texts come from ../impact/format.ts.
+
+import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
+import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../../impact/format.ts';
+import type { TableCell, TableColumn, TableSection } from './table.ts';
+
+/** A narrow terminal drops these columns, starting with the last. */
+const OPTIONAL: readonly string[] = ['failed starts', 'first effect', 'for', 'errors', 'reconnected', 'counted', 'in max', 'out max'];
+const RECOVERY_TONES = { unfelt: 'good', recovered: 'good', unknown: 'warn', 'not-recovered': 'bad' } as const;
+
+function columnOf(title: string, index: number): TableColumn {
+  if (index === 0) return { title, short: '', kind: 'text', isFlexible: true };
+  return { title, kind: title === 'counted' ? 'text' : 'number', optional: OPTIONAL.includes(title) ? OPTIONAL.indexOf(title) : undefined };
+}
+
+const cellOf = (text: string, index: number): TableCell => ({ text, tone: index === 0 ? 'name' : undefined });
+
+const impactRow = (injection: InjectionSummary): TableCell[] =>
+  impactCells(injection).map((text, index) =>
+    IMPACT_TITLES[index] === 'recovery' ? { text, tone: RECOVERY_TONES[injection.impact?.outcome ?? 'unknown'] } : cellOf(text, index),
+  );
+
+export const RECOVERY_NOTE = 'Recovery is timed from the end of the fault.';
+
+export const impactTable = (injections: readonly InjectionSummary[]): TableSection => ({
+  title: 'Fault impact',
+  leading: ['fault', 'recovery'],
+  columns: IMPACT_TITLES.map(columnOf),
+  rows: injections.map(impactRow),
+});
+
+export const hostTable = (hosts: readonly HostSummary[]): TableSection => ({
+  title: 'Hosts',
+  note: 'measured by scouts',
+  columns: HOST_TITLES.map(columnOf),
+  rows: hosts.flatMap(hostRows).map((texts) => texts.map(cellOf)),
+});

@@ -1,0 +1,146 @@
+// The tables of metrics, and the two tables on WebRTC media: simulated participants compared with real browsers, and the
+// streams with the lowest scores.
+
+import { seriesLabel } from '../../../stats/series.ts';
+import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
+import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
+import { buildTable, type ColumnDefinition, NONE, type Table, type TableCell, type TableSection } from './table.ts';
+
+type Trend = Extract<MetricValues, { kind: 'trend' }>;
+
+/** A metric, or one of its groups. The row that counts omitted groups has no values. */
+interface MetricRow extends Omit<MetricSummary, 'values'> {
+  readonly name: TableCell;
+  readonly values: MetricValues | null;
+}
+
+/** In the terminal, a series with tags is indented below its metric. */
+export const metricNameCell = ({ metric, tags }: MetricSummary): TableCell => ({
+  text: seriesLabel(metric, tags),
+  short: Object.keys(tags).length === 0 ? metric : `  ${Object.values(tags).join(' ')}`,
+});
+
+export const formatPerSecond = (perS: number, unit: MetricSummary['unit']): string =>
+  unit === 'count' ? formatRate(perS) : formatValue(perS, unit);
+
+function metricRows(metric: MetricSummary, groupsMax: number): MetricRow[] {
+  const groups = metric.groups.slice(0, groupsMax);
+  const omitted = groupsMax === 0 ? 0 : metric.groups.length - groups.length;
+  const more: TableCell = { text: `  … ${formatCount(omitted)} more in summary.json`, tone: 'dim' };
+  return [
+    { ...metric, name: metricNameCell(metric) },
+    ...groups.map(({ group, values }): MetricRow => ({ ...metric, name: { text: `  ${group}`, tone: 'name' }, values })),
+    ...(omitted === 0 ? [] : [{ ...metric, name: more, values: null }]),
+  ];
+}
+
+const NAME: ColumnDefinition<MetricRow> = { title: 'metric', short: '', kind: 'text', isFlexible: true, cell: ({ name }) => name };
+
+function statistic(title: string, read: (trend: Trend) => number | undefined): ColumnDefinition<MetricRow> {
+  const cell = ({ values, unit }: MetricRow): string => {
+    const value = values?.kind === 'trend' ? read(values) : undefined;
+    return value === undefined ? '' : formatValue(value, unit);
+  };
+  return { title, cell };
+}
+
+const plain = (key: 'avg' | 'min' | 'p50' | 'p90' | 'p95' | 'p99' | 'max') => statistic(key, (trend) => trend[key]);
+const low = (key: 'p10' | 'p5' | 'p1') => statistic(key, (trend) => trend.low?.[key]);
+
+const COMMON_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
+  { title: 'count', optional: 2, tone: 'dim', cell: ({ values }) => (values?.kind === 'trend' ? formatCount(values.count) : '') },
+  { title: 'per s', optional: 4, tone: 'dim', cell: ({ values }) => (values?.kind === 'trend' ? formatRate(values.ratePerS) : '') },
+  { ...plain('avg'), optional: 5, tone: 'dim' },
+];
+
+const TREND_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
+  NAME,
+  ...COMMON_COLUMNS,
+  { ...plain('min'), only: 'document' },
+  plain('p50'),
+  { ...plain('p90'), optional: 6, tone: 'dim' },
+  { ...plain('p95'), isBold: true },
+  plain('p99'),
+  { ...plain('max'), tone: 'dim' },
+];
+
+/** For scores and bit rates, the low percentiles describe the worst experience. */
+const SCORE_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
+  { ...NAME, title: 'metric (higher is better)' },
+  ...COMMON_COLUMNS,
+  plain('p50'),
+  { ...low('p10'), optional: 6, tone: 'dim' },
+  { ...low('p5'), isBold: true },
+  low('p1'),
+  { ...plain('min'), tone: 'dim' },
+  ...(['p90', 'p95', 'p99', 'max'] as const).map((key) => ({ ...plain(key), only: 'document' as const })),
+];
+
+function valueAndDetail({ metric, unit, values }: MetricRow): readonly [TableCell | string, TableCell | string] {
+  switch (values?.kind) {
+    case 'counter':
+      return [formatValue(values.sum, unit), `${formatPerSecond(values.ratePerS, unit)}/s`];
+    case 'rate': {
+      const { pass, total } = values;
+      const tone = metric === 'checks' && pass < total ? 'bad' : undefined;
+      return [{ text: total === 0 ? NONE : formatPercent(pass / total), tone }, `${formatCount(pass)} of ${formatCount(total)}`];
+    }
+    case 'gauge': {
+      const peak = `${formatValue(values.max, unit)} in one group on one node`;
+      return [formatValue(values.value, unit), { text: `${formatValue(values.min, unit)} to ${peak}`, short: `peak ${peak}` }];
+    }
+    default:
+      return ['', ''];
+  }
+}
+
+const SCALAR_COLUMNS: readonly ColumnDefinition<MetricRow>[] = [
+  NAME,
+  { title: 'value', short: '', cell: (row) => valueAndDetail(row)[0] },
+  { title: 'detail', short: '', kind: 'text', tone: 'dim', cell: (row) => valueAndDetail(row)[1] },
+  { title: 'description', kind: 'prose', only: 'document', cell: ({ help }) => help },
+];
+
+/** `scalars` holds counters, rates and gauges. Each metric is followed by the rows of at most `groupsMax` groups. */
+export function metricTables(metrics: readonly MetricSummary[], groupsMax = 0): Record<'trends' | 'scores' | 'scalars', Table> {
+  const rowsOf = (matches: (values: MetricValues) => boolean): MetricRow[] =>
+    metrics.filter(({ values }) => matches(values)).flatMap((metric) => metricRows(metric, groupsMax));
+  const trends = rowsOf((values) => values.kind === 'trend' && values.low === undefined);
+  const scores = rowsOf((values) => values.kind === 'trend' && values.low !== undefined);
+  const scalars = rowsOf(({ kind }) => kind !== 'trend');
+  return {
+    trends: buildTable(trends, TREND_COLUMNS),
+    scores: buildTable(scores, SCORE_COLUMNS),
+    scalars: buildTable(scalars, SCALAR_COLUMNS),
+  };
+}
+
+const MATCH: TableCell = { text: 'match', short: '✓', tone: 'good' };
+const MISMATCH: TableCell = { text: 'mismatch', short: '✗', tone: 'bad' };
+
+export function browserTable({ webrtc }: Summary): TableSection {
+  const rows = webrtc?.besideBrowsers ?? [];
+  return {
+    title: 'Browser comparison',
+    note: rows.every(({ isAlike }) => isAlike) ? 'simulated participants match' : 'simulated participants do not match',
+    leading: ['metric'],
+    ...buildTable(rows, [
+      { title: 'result', short: '', kind: 'status', cell: ({ isAlike }) => (isAlike ? MATCH : MISMATCH) },
+      { title: 'metric', short: '', kind: 'text', isFlexible: true, cell: ({ metric }) => metric },
+      { title: 'browsers', cell: ({ browsers, unit }) => formatValue(browsers, unit) },
+      { title: 'simulated', cell: ({ light, unit }) => formatValue(light, unit) },
+      { title: 'tolerance', tone: 'dim', cell: ({ differenceMax, unit }) => formatValue(differenceMax, unit) },
+    ]),
+  };
+}
+
+export const worstStreamTable = ({ webrtc }: Summary): TableSection => ({
+  title: 'Worst streams',
+  note: 'lowest score in any 5 s, from 1 (bad) to 5',
+  ...buildTable(webrtc?.worstPairs ?? [], [
+    { title: 'publisher', kind: 'text', isFlexible: true, cell: ({ publisher }) => publisher },
+    { title: 'subscriber', kind: 'text', widthMax: 28, tone: 'name', cell: ({ subscriber }) => subscriber },
+    { title: 'media', kind: 'text', tone: 'dim', cell: ({ media }) => media },
+    { title: 'score', cell: ({ score }) => formatValue(score, 'mos') },
+  ]),
+});

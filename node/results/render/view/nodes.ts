@@ -1,0 +1,100 @@
+// The tables on the load generator: the health of each node, and the results by provider and region.
+
+import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
+import { formatCount, formatMs, formatPercent, formatValue, plural } from '../../../stats/units.ts';
+import { buildTable, type CellTone, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
+
+const MISSING: TableCell = { text: NONE, short: '' };
+
+const committeeRank = ({ isCoordinator, isVoter }: NodeSummary): number => (isCoordinator ? 0 : isVoter ? 1 : 2);
+
+/** Sorts the committee first, then lost nodes, then the most tainted ones. */
+export const byImportance = (left: NodeSummary, right: NodeSummary): number =>
+  committeeRank(left) - committeeRank(right) ||
+  Number(right.state === 'lost') - Number(left.state === 'lost') ||
+  right.windowsTainted - left.windowsTainted;
+
+const toneOf = ({ state }: NodeSummary, normal?: CellTone): CellTone | undefined => (state === 'lost' ? 'bad' : normal);
+
+/** The short form includes the state, and omits the usual case of a load node that finished. */
+function roleCell(node: NodeSummary): TableCell {
+  const { state, role, isCoordinator, isVoter, isScout } = node;
+  const committeeRole = isCoordinator ? 'coordinator' : isVoter ? 'voter' : '';
+  const unusualRole = isScout ? 'scout' : role === 'load' ? '' : committeeRole === '' ? 'witness' : 'no load';
+  const join = (...words: string[]): string => words.filter((word) => word !== '').join(', ');
+  const short = join(committeeRole, unusualRole, state === 'finished' ? '' : state);
+  return { text: join(isScout ? 'scout' : role, committeeRole), short, tone: toneOf(node, 'dim') };
+}
+
+/** A node without load records no windows. Its values are unknown, not zero. */
+const measured =
+  (cell: (node: NodeSummary) => TableCell | string) =>
+  (node: NodeSummary): TableCell | string =>
+    node.windows === 0 ? MISSING : cell(node);
+
+/** The terminal omits a count of zero, so that the column disappears when there is no problem. */
+const problemCell = (count: number, tone: CellTone, text = formatCount(count), short = text): TableCell =>
+  count === 0 ? { text, short: '' } : { text, short, tone };
+
+const taintedCell = ({ windowsTainted: tainted, windows }: NodeSummary | LocationSummary): TableCell =>
+  problemCell(tainted, 'warn', `${formatCount(tainted)} of ${formatCount(windows)}`, plural(tainted, 'window'));
+
+const NODE_COLUMNS: readonly ColumnDefinition<NodeSummary>[] = [
+  {
+    title: 'node',
+    short: '',
+    kind: 'text',
+    isFlexible: true,
+    widthMax: 20,
+    cell: (node) => ({ text: node.name, tone: toneOf(node, 'name') }),
+  },
+  { title: 'role', short: '', kind: 'text', cell: roleCell },
+  { title: 'state', kind: 'text', only: 'document', cell: (node) => ({ text: node.state, tone: toneOf(node) }) },
+  { title: 'started', cell: ({ started, role }) => (started === null || role === 'witness' ? MISSING : formatCount(started)) },
+  { title: 'cores avg/max', optional: 1, cell: measured((node) => `${node.cpuCoresMean.toFixed(2)}/${node.cpuCoresMax.toFixed(2)}`) },
+  { title: 'cores', kind: 'text', isNote: true, only: 'document', cell: ({ windows, cores }) => (windows === 0 ? '' : `of ${cores}`) },
+  { title: 'memory', optional: 3, tone: 'dim', cell: measured(({ memoryMbMax }) => `${formatCount(memoryMbMax)} MB`) },
+  { title: 'loop delay', optional: 2, cell: measured(({ loopDelayMsMax }) => formatMs(loopDelayMsMax)) },
+  { title: 'lateness p99', optional: 0, cell: measured(({ latenessMsP99Max }) => formatMs(latenessMsP99Max)) },
+  { title: 'UDP drops', cell: measured(({ socketDrops }) => problemCell(socketDrops, 'warn')) },
+  { title: 'tainted windows', short: 'tainted', cell: measured(taintedCell) },
+];
+
+export const nodeTable = (nodes: readonly NodeSummary[]): TableSection => ({ title: 'Nodes', ...buildTable(nodes, NODE_COLUMNS) });
+
+/** Shows a latency as its median and 95th percentile, a score as its mean, and a rate as a percentage. */
+function locationMetricCell({ metrics }: LocationSummary, name: string): TableCell | string {
+  const found = metrics.find(({ metric }) => metric === name);
+  if (found === undefined) return MISSING;
+  const { unit, values } = found;
+  if (values.kind === 'trend')
+    return unit === 'mos' ? formatValue(values.avg, unit) : `${formatValue(values.p50, unit)} / ${formatValue(values.p95, unit)}`;
+  return values.kind === 'rate' ? formatPercent(values.pass / Math.max(1, values.total)) : '';
+}
+
+const nodeCountCell = ({ nodes, nodesLost }: LocationSummary): TableCell =>
+  nodesLost === 0 ? { text: formatCount(nodes) } : { text: `${formatCount(nodes)} (${formatCount(nodesLost)} lost)`, tone: 'bad' };
+
+/** A summary has locations only if its nodes differ in provider or region. Summaries of older versions lack the field. */
+export function locationTable({ places = [] }: Summary): TableSection {
+  const metrics = [...new Set(places.flatMap((place) => place.metrics.map(({ metric }) => metric)))];
+  return {
+    title: 'Locations',
+    note: 'latencies as p50 / p95',
+    ...buildTable<LocationSummary>(places, [
+      { title: 'label', short: '', kind: 'text', tone: 'dim', cell: ({ label }) => label },
+      { title: 'value', short: '', kind: 'text', isFlexible: true, widthMax: 24, tone: 'name', cell: ({ value }) => value },
+      { title: 'nodes', cell: nodeCountCell },
+      { title: 'started', cell: ({ started }) => formatCount(started) },
+      { title: 'failures', only: 'terminal', cell: ({ failed, errorsTarget }) => problemCell(failed + errorsTarget, 'bad') },
+      { title: 'failed', only: 'document', cell: ({ failed }) => problemCell(failed, 'bad') },
+      { title: 'target errors', only: 'document', cell: ({ errorsTarget }) => problemCell(errorsTarget, 'bad') },
+      ...metrics.map((title, index) => ({
+        title,
+        optional: metrics.length - index,
+        cell: (row: LocationSummary) => locationMetricCell(row, title),
+      })),
+      { title: 'tainted windows', short: 'tainted', cell: taintedCell },
+    ]),
+  };
+}

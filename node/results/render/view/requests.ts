@@ -1,0 +1,45 @@
+// The table of requests: rate, failures and latency percentiles for each request name.
+
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
+import { formatCount, formatMs, formatPercent, formatRate } from '../../../stats/units.ts';
+import { buildTable, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
+
+/** Returns null if the endpoint type does not report whether these requests failed. */
+export const failureRate = ({ failed, count, judged = count }: Pick<RequestSummary, 'failed' | 'count' | 'judged'>): number | null =>
+  judged === 0 && count > 0 ? null : failed / Math.max(1, judged);
+
+/** Returns the rows that cover all groups. */
+export const overallRequests = ({ requests }: Pick<Summary, 'requests'>): RequestSummary[] =>
+  (requests?.rows ?? []).filter(({ group }) => group === null);
+
+export const latencyText = (ms: number | null): string => (ms === null ? NONE : formatMs(ms));
+
+function failureCell(request: RequestSummary, format: (rate: number) => string, unknown: string): TableCell {
+  const rate = failureRate(request);
+  return { text: rate === null ? unknown : format(rate), tone: request.failed > 0 ? 'bad' : 'dim' };
+}
+
+/** In the terminal, the row of a group is indented below its request. A row without a type sums up several requests. */
+const nameCell = ({ name, type, group }: RequestSummary): TableCell =>
+  group === null ? { text: name, tone: type === '' ? 'dim' : undefined } : { text: name, short: `  ${group}`, tone: 'name' };
+
+const typeCell = ({ type, group }: RequestSummary): TableCell => ({ text: group === null ? type : `${type}, ${group}`, short: type });
+
+const COLUMNS: readonly ColumnDefinition<RequestSummary>[] = [
+  { title: 'request', short: '', kind: 'text', isFlexible: true, cell: nameCell },
+  { title: 'type', kind: 'text', isNote: true, optional: 5, tone: 'dim', cell: typeCell },
+  { title: 'count', cell: ({ count }) => formatCount(count) },
+  { title: 'per second', short: 'per s', optional: 3, tone: 'dim', cell: ({ ratePerS }) => formatRate(ratePerS) },
+  { title: 'failed', cell: (request) => failureCell(request, () => formatCount(request.failed), NONE) },
+  { title: 'failure rate', isNote: true, optional: 4, cell: (request) => failureCell(request, formatPercent, '') },
+  { title: 'p50', cell: ({ p50 }) => latencyText(p50) },
+  { title: 'p95', isBold: true, cell: ({ p95 }) => latencyText(p95) },
+  { title: 'p99', optional: 1, cell: ({ p99 }) => latencyText(p99) },
+  { title: 'max', optional: 2, tone: 'dim', cell: ({ max }) => latencyText(max) },
+];
+
+export const requestTable = (requests: readonly RequestSummary[]): TableSection => ({
+  title: 'Requests',
+  leading: ['request', 'per second', 'failed', 'p95'],
+  ...buildTable(requests, COLUMNS),
+});

@@ -1,0 +1,77 @@
+// Helpers for comparing two runs: they pair the requests, check whether both runs applied the same load, and order the
+// runs.
+
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
+import { formatDuration } from '../../../stats/units.ts';
+
+/** The same request in both runs. An element is undefined if that run did not make the request. */
+export type RequestPair = readonly [first: RequestSummary | undefined, second: RequestSummary | undefined];
+
+const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`;
+
+/** Returns the rows over all groups, without the "others" row, which covers different requests in each run. */
+const namedRows = ({ requests }: Summary): RequestSummary[] =>
+  (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
+
+/** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
+export function requestPairs(first: Summary, second: Summary): RequestPair[] {
+  const before = new Map(namedRows(first).map((row) => [keyOf(row), row]));
+  const after = new Map(namedRows(second).map((row) => [keyOf(row), row]));
+  return [...new Set([...after.keys(), ...before.keys()])].map((key) => [before.get(key), after.get(key)]);
+}
+
+/** Two runs count as equally long above this ratio of their durations, because the end of a run is only detected to the second. */
+const DURATION_RATIO_MIN = 0.95;
+
+/**
+ * Returns true if both runs planned the same number of endpoints at the same times. The sample times of the curves
+ * depend on the run's duration, so neighboring samples also match. The plan hash is not suitable: it includes
+ * thresholds and descriptions, but not operator commands.
+ */
+function hadSamePlan(first: Summary, second: Summary): boolean {
+  const one = first.load.curve;
+  const other = second.load.curve;
+  if (one.planned.length === 0 || other.planned.length === 0) return first.run.planHash === second.run.planHash;
+  const kindsOf = ({ load }: Summary): string => load.groups.map(({ group, type }) => `${group} ${type}`).join('\u001f');
+  const tolerance = Math.max(1, ...one.planned) / 100;
+  // Releases record the same plan at different resolutions, of which the coarsest for a short run is one second.
+  const reach = first.run.planHash === second.run.planHash ? Math.max(1, Math.ceil(1000 / other.stepMs)) : 1;
+  return (
+    kindsOf(first) === kindsOf(second) &&
+    one.planned.every((level, sample) => {
+      const at = Math.floor(((sample + 0.5) * one.stepMs) / other.stepMs);
+      const near = Array.from({ length: 2 * reach + 1 }, (_, offset) => other.planned[at - reach + offset] ?? 0);
+      return level >= Math.min(...near) - tolerance && level <= Math.max(...near) + tolerance;
+    })
+  );
+}
+
+/** Compares the load of each group in two equally long runs. Their total curves can match even if the groups differ. */
+const hadSameGroups = (first: Summary, second: Summary): boolean =>
+  first.load.groups.every(({ livesDue, activePeakPlanned }, index) => {
+    const other = second.load.groups[index];
+    return other?.livesDue === livesDue && other.activePeakPlanned === activePeakPlanned;
+  });
+
+/** Returns null if both runs applied the same load. */
+export function planWarning(first: Summary, second: Summary): string | null {
+  const lengths = [first, second].map(({ run }) => run.durationMs);
+  const isSameLength = Math.min(...lengths) >= Math.max(...lengths) * DURATION_RATIO_MIN;
+  if (!hadSamePlan(first, second) || (isSameLength && !hadSameGroups(first, second)))
+    return 'the plans differ: these runs did not apply the same load';
+  if (isSameLength) return null;
+  return `the load lasted ${lengths.map(formatDuration).join(' in one run and ')} in the other: compare percentages and rates, not counts`;
+}
+
+export interface StoredSummary {
+  /** Name of the run folder, which begins with the start time. */
+  readonly id: string;
+  readonly summary: Summary;
+}
+
+/** Orders two runs by start time, or by folder name if one of them never started. */
+export function olderFirst(one: StoredSummary, other: StoredSummary): readonly [StoredSummary, StoredSummary] {
+  const [left, right] = [one, other].map(({ summary }) => summary.run.startedWallMs);
+  const isNewer = left == null || right == null || left === right ? one.id > other.id : left > right;
+  return isNewer ? [other, one] : [one, other];
+}

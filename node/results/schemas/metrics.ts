@@ -1,0 +1,102 @@
+// Schemas that the summary and the live views share: metrics, thresholds and cost.
+
+import { z } from 'zod';
+import type { MetricKind, MetricUnit } from '../../stats/stats-types.ts';
+import { count, flag, labels, ms, named, nullable, numeric, rows, schemaOf, text } from './builders.ts';
+
+export const metricUnitSchema = schemaOf<MetricUnit>()(
+  'MetricUnit',
+  'The unit of a metric. percent: a fraction from 0 to 1; bps: bits per second; mos: a score from 1 to 5; usd: US dollars.',
+  z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']),
+);
+
+const metricKindSchema = schemaOf<MetricKind>()(
+  'MetricKind',
+  'trend: a distribution; counter: a sum; rate: the fraction of true samples; gauge: a current value.',
+  z.enum(['trend', 'counter', 'rate', 'gauge']),
+);
+
+export const spendingSchema = named(
+  'Spending',
+  'The cost of the run according to the price tables, summed over all nodes. Null if no instance has a price and no limit is set.',
+  z.strictObject({
+    usd: numeric('Cost so far, in US dollars.'),
+    usdPerHour: numeric('Current hourly cost of the nodes that reported recently, including traffic, in US dollars.'),
+    limitUsd: nullable(numeric('The run ends before it reaches this cost, in US dollars. Null if there is no limit.')),
+    machines: count('Number of nodes whose instance has a price.'),
+    usdAtEnd: numeric('Projected cost when the last instance has shut down, in US dollars. Absent after that time.').optional(),
+  }),
+);
+
+export const thresholdResultSchema = named(
+  'ThresholdResult',
+  'A threshold of the scenario and its state.',
+  z.strictObject({
+    selector: text('The selector as written, such as http_req_duration{group:viewers}.'),
+    expression: text('The expression as written, such as p(95)<200.'),
+    unit: metricUnitSchema,
+    observed: nullable(numeric('Measured value in `unit`; rates are fractions from 0 to 1. Null if there are no samples.')),
+    limit: numeric('The limit, in `unit`.'),
+    state: z.enum(['pass', 'fail', 'no-samples']).describe('Current state.'),
+    abortOnFail: flag('Whether the run ends when the threshold fails.'),
+    why: text('For a threshold on faults or node labels, the reason why no value was observed, such as "never recovered".').optional(),
+  }),
+);
+
+export const metricValuesSchema = named(
+  'MetricValues',
+  'Statistics of a metric over the whole run, in the unit of the metric. Percentiles are computed from merged histograms.',
+  z.discriminatedUnion('kind', [
+    z.strictObject({
+      kind: z.literal('trend'),
+      count: count('Number of samples.'),
+      ratePerS: numeric('Samples per second.'),
+      avg: numeric('Mean.'),
+      min: numeric('Minimum.'),
+      p50: numeric('Median.'),
+      p90: numeric('90th percentile.'),
+      p95: numeric('95th percentile.'),
+      p99: numeric('99th percentile.'),
+      max: numeric('Maximum.'),
+      low: z
+        .strictObject({ p10: numeric('10th percentile.'), p5: numeric('5th percentile.'), p1: numeric('1st percentile.') })
+        .optional()
+        .describe('Low percentiles, for metrics where higher is better.'),
+    }),
+    z.strictObject({ kind: z.literal('counter'), sum: numeric('Sum over the run.'), ratePerS: numeric('Increase per second.') }),
+    z.strictObject({ kind: z.literal('rate'), pass: count('Number of true samples.'), total: count('Number of samples.') }),
+    z.strictObject({
+      kind: z.literal('gauge'),
+      value: numeric('Last value, summed over nodes.'),
+      min: numeric('Minimum.'),
+      max: numeric('Maximum.'),
+    }),
+  ]),
+);
+
+export const metricSummarySchema = named(
+  'MetricSummary',
+  'A row of the metrics table.',
+  z.strictObject({
+    metric: text('Metric name, as used in thresholds.'),
+    tags: labels('Tags that select this row. Empty for the whole metric.'),
+    kind: metricKindSchema,
+    unit: metricUnitSchema,
+    help: text('Description of the metric.'),
+    values: metricValuesSchema,
+    groups: rows('Statistics by group, if there is more than one group.', { group: text('Group name.'), values: metricValuesSchema }),
+  }),
+);
+
+export const locationLatencySchema = named(
+  'PlaceLatency',
+  'Latency measured from one provider or region over the run so far.',
+  z.strictObject({
+    label: z.enum(['vendor', 'region']).describe('The node label that the row is grouped by.'),
+    value: text('Value of the label.'),
+    metric: text('Metric name.'),
+    count: count('Number of samples.'),
+    p50Ms: ms('Median.'),
+    p95Ms: ms('95th percentile.'),
+  }),
+);

@@ -1,0 +1,149 @@
+// Schema of summary.json, the result of a run. The summary holds everything that the terminal prints at the end, so
+// `report` and `compare` need no other source. Adding a field keeps the version; removing a field or changing its meaning
+// requires a new version.
+
+import { z } from 'zod';
+import { EXIT, type ExitCode, type ExitName } from '../../base/errors.ts';
+import type { EndReason } from '../../core/messages.ts';
+import { TAINT_CAUSE_NAMES } from './taint-causes.ts';
+import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, texts, wallMs } from './builders.ts';
+import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
+import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
+import { noteFields } from './notes.ts';
+import {
+  artifactsSummarySchema,
+  errorsSummarySchema,
+  fileSummarySchema,
+  integritySummarySchema,
+  locationSummarySchema,
+  nodeSummarySchema,
+  requestsSummarySchema,
+  webrtcSummarySchema,
+} from './summary-sections.ts';
+
+const endReasonSchema = schemaOf<EndReason>()(
+  'EndReason',
+  'The reason why a run ended.',
+  z.enum([
+    'completed',
+    'stopped',
+    'aborted-by-threshold',
+    'aborted-by-scenario',
+    'node-lost',
+    'coordinator-lost',
+    'quorum-lost',
+    'setup-failed',
+    'unplaceable',
+    'capacity-never-reached',
+    'wall-limit',
+    'cost-limit',
+    'contract-broken',
+    'internal-fault',
+  ]),
+);
+
+const runSummarySchema = named(
+  'RunSummary',
+  'Identity and timing of a run.',
+  z.strictObject({
+    runId: text('Run ID.'),
+    scenario: text('Scenario name.'),
+    targets: texts('host:port of each target, with secrets masked. Absent in runs of earlier releases.').optional(),
+    version: text('Version of quilt-swarm.'),
+    planHash: text('Hash of the plan. Equal plans have equal hashes.'),
+    tags: labels('Tags given with --tag.'),
+    startedWallMs: nullable(wallMs('T0, the start of the load. Null if the run never started.')),
+    durationMs: ms('Time from T0 to the end of the load, or 0 if the run never started.'),
+    plannedDurationMs: ms('Duration according to the scenario.'),
+    end: endReasonSchema,
+    endMessage: text('The end reason as a sentence.'),
+    madeAloneBy: text('Set if no coordinator was left to report: the node whose local measurements the summary contains.').optional(),
+  }),
+);
+
+export const exitCodeSchema = z.literal(Object.values(EXIT) as ExitCode[]).describe('Exit code of quilt-swarm run; 0 means passed.');
+
+const verdictSchema = named(
+  'Verdict',
+  'The outcome of a run.',
+  z.strictObject({
+    verdict: z
+      .enum(['pass', 'fail', 'tainted'])
+      .describe('tainted: the run ended as planned, but its results are not a valid measurement of the target.'),
+    exit: z.enum(Object.keys(EXIT) as [ExitName, ...ExitName[]]).describe('Name of the exit code.'),
+    exitCode: exitCodeSchema,
+    reasons: rows('All reasons that apply. The first one determines the exit code. Empty for a pass without notes.', {
+      code: text('Stable, machine-readable code.'),
+      message: text('Human-readable message.'),
+      level: z.enum(['fail', 'taint', 'note']).describe('note: informational, with no effect on the verdict.'),
+      cause: z
+        .enum(['capacity', 'constraints', ...TAINT_CAUSE_NAMES])
+        .describe(
+          'For unplaceable: the nodes were too small (capacity), or none had the required endpoint type and labels (constraints). For tainted, load-short and load-missing: the measured cause, if any.',
+        )
+        .optional(),
+    }),
+  }),
+);
+
+const groupSummarySchema = named(
+  'GroupSummary',
+  'Planned, claimed and actual load of an endpoint group.',
+  z.strictObject({
+    group: text('Group name.'),
+    type: text('Endpoint type.'),
+    livesDue: count('Endpoint sessions that were scheduled to start before the run ended.'),
+    started: count('Sessions that started.'),
+    finished: count('Sessions that ended as planned.'),
+    failed: count('Sessions that failed.'),
+    activePeakPlanned: count('Planned peak of concurrent endpoints.'),
+    ownedPeak: count('Peak of endpoints claimed by nodes.'),
+    activePeak: count('Actual peak of concurrent endpoints.'),
+  }),
+);
+
+const loadSummarySchema = named(
+  'LoadSummary',
+  'Planned and delivered load of the whole swarm.',
+  z.strictObject({
+    groups: z.array(groupSummarySchema),
+    total: groupSummarySchema,
+    curve: z
+      .strictObject({
+        stepMs: ms('Interval between points.'),
+        planned: numbers('Planned active endpoints.'),
+        active: numbers('Actual active endpoints.'),
+      })
+      .describe('Active endpoints at evenly spaced times, for a small chart.'),
+    meetingsPlanned: count('Meetings in the plan.'),
+    meetingsProvisioned: count('Meetings that were created.'),
+  }),
+);
+
+export const summarySchema = named(
+  'Summary',
+  'The result of a run, stored as summary.json in the run folder. Times are relative to T0 unless the field name contains "Wall".',
+  z.strictObject({
+    summaryVersion: z.literal(1),
+    run: runSummarySchema,
+    verdict: verdictSchema,
+    thresholds: z.array(thresholdResultSchema),
+    load: loadSummarySchema,
+    categories: rows('Metrics by category.', {
+      category: text('An endpoint type such as http or websocket, or one of endpoints, checks and other.'),
+      metrics: z.array(metricSummarySchema),
+    }),
+    errors: errorsSummarySchema,
+    nodes: z.array(nodeSummarySchema),
+    places: z.array(locationSummarySchema).describe('Results by provider and by region, if the nodes differ in these labels.'),
+    events: z.array(named('EventSummary', 'An event in the swarm.', z.strictObject(noteFields))),
+    integrity: integritySummarySchema,
+    spending: nullable(spendingSchema),
+    files: z.array(fileSummarySchema),
+    artifacts: artifactsSummarySchema.optional(),
+    requests: requestsSummarySchema.optional(),
+    webrtc: webrtcSummarySchema.optional(),
+    faults: faultsSummarySchema.optional(),
+    hosts: z.array(hostSummarySchema).optional().describe('Absent in runs without scouts.'),
+  }),
+);

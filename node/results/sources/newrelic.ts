@@ -1,0 +1,123 @@
+// Metric source `newrelic`: runs NRQL queries through NerdGraph. By default it queries the data of the infrastructure
+// and APM agents, and deployments, which become chart markers. This source sets the time range and buckets of every
+// query. The NRQL is sent as a GraphQL variable, so it needs no escaping.
+
+import { z } from 'zod';
+import { serverTimeMsOf, validateSourceAddress } from './shared/source-request.ts';
+import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
+import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
+
+const REGIONS = new Map([
+  ['us', 'https://api.newrelic.com/graphql'],
+  ['eu', 'https://api.eu.newrelic.com/graphql'],
+]);
+/** NRQL allows at most 366. */
+const BUCKETS_MAX = 360;
+/** The infrastructure agent's shortest sample interval. */
+const BUCKET_S_MIN = 5;
+const FACETS_MAX = 100;
+const GRAPHQL = 'query($account: Int!, $nrql: Nrql!) { actor { account(id: $account) { nrql(query: $nrql, timeout: 30) { results } } } }';
+const DEPLOYMENTS = "SELECT * FROM ChangeTrackingEvent, Deployment WHERE eventType() = 'Deployment' OR category = 'Deployment' LIMIT 1000";
+
+const ERRORS = z.object({ errors: z.array(z.object({ message: z.string() })).nullish() });
+const ROWS = z.object({ results: z.array(z.record(z.string(), z.unknown())) });
+const DATA = z.object({ data: z.object({ actor: z.object({ account: z.object({ nrql: ROWS }) }) }) });
+const BUCKET = z.looseObject({ beginTimeSeconds: z.number(), endTimeSeconds: z.number() });
+
+function agentQueries(where: string | undefined): SourceQuery[] {
+  const select = (what: string, from: string, facet: string): string =>
+    `SELECT ${what} FROM ${from}${where === undefined ? '' : ` WHERE ${where}`} FACET ${facet} LIMIT ${FACETS_MAX}`;
+  const ofHosts = (what: string): string => select(what, 'SystemSample', 'hostname');
+  const ofApps = (what: string): string => select(what, 'Transaction', 'appName');
+  return [
+    { name: 'host_cpu', unit: 'percent', query: ofHosts('average(cpuPercent) / 100') },
+    { name: 'host_memory', unit: 'percent', query: ofHosts('average(memoryUsedPercent) / 100') },
+    { name: 'host_load', unit: 'count', query: ofHosts('average(loadAverageOneMinute)') },
+    { name: 'app_duration_p95', unit: 'ms', query: ofApps('percentile(duration * 1000, 95)') },
+    { name: 'app_failed', unit: 'percent', query: ofApps('filter(count(*), WHERE error IS true) / count(*)') },
+  ];
+}
+
+const addressOf = (variable: SourceContext['variable']): string | undefined =>
+  variable('NEW_RELIC_NERDGRAPH_URL') ?? REGIONS.get(variable('NEW_RELIC_REGION')?.toLowerCase() ?? 'us');
+
+async function run(
+  { settings, variable, request }: SourceContext,
+  nrql: string,
+): Promise<{ rows: Record<string, unknown>[]; nowMs: number }> {
+  const response = await request({
+    url: addressOf(variable)!,
+    headers: { 'content-type': 'application/json', 'api-key': variable('NEW_RELIC_API_KEY')! },
+    body: JSON.stringify({ query: GRAPHQL, variables: { account: Number(settings.from), nrql } }),
+  });
+  // GraphQL reports errors with status 200.
+  const graphqlError = ERRORS.parse(response.json).errors?.[0];
+  if (graphqlError !== undefined) throw new Error(`the query was rejected: ${graphqlError.message}`);
+  return { rows: DATA.parse(response.json).data.actor.account.nrql.results, nowMs: serverTimeMsOf(response) };
+}
+
+/** A column is a number, or an object of numbers as returned by `percentile`. */
+function numbersIn(columns: object): [column: string, value: number][] {
+  return Object.entries(columns)
+    .flatMap(([column, value]): [string, unknown][] =>
+      typeof value === 'object' ? Object.entries(value ?? {}).map(([key, inner]) => [`${column} ${key}`, inner]) : [[column, value]],
+    )
+    .filter((pair): pair is [string, number] => typeof pair[1] === 'number');
+}
+
+async function pullQuery(context: PullContext, { name, query, unit }: SourceQuery): Promise<void> {
+  const { fromMs, toMs } = context.span;
+  const durationS = (toMs - fromMs) / 1000;
+  const bucketS = Math.max(Math.min(BUCKET_S_MIN, Math.floor(durationS)), Math.ceil(durationS / BUCKETS_MAX));
+  // The time range goes on a new line, in case the query ends in a comment.
+  const { rows } = await run(context, `${query}\nSINCE ${fromMs} UNTIL ${toMs} TIMESERIES ${bucketS} seconds`);
+  const samples = rows.flatMap((row) => {
+    const { beginTimeSeconds, endTimeSeconds, facet, inspectedCount, ...columns } = BUCKET.parse(row);
+    const atMs = (Math.max(fromMs, beginTimeSeconds * 1000) + Math.min(toMs, endTimeSeconds * 1000)) / 2;
+    return numbersIn(columns).map(([column, value]) => ({ atMs, facet: [facet].flat().join(', '), column, value }));
+  });
+  if (samples.length === 0) throw new Error(NO_DATA_MESSAGE);
+  if (new Set(samples.map(({ facet }) => facet)).size === FACETS_MAX)
+    context.findings.reportGap(`${name}: only ${FACETS_MAX} facets were read`);
+  const hasColumns = new Set(samples.map(({ column }) => column)).size > 1;
+  for (const { atMs, facet, column, value } of samples)
+    context.findings.addSeries({ name, unit, tags: { ...(facet === '' ? {} : { facet }), ...(hasColumns ? { column } : {}) } })(
+      atMs,
+      value,
+    );
+}
+
+async function pullDeployments(context: PullContext): Promise<void> {
+  const { rows } = await run(context, `${DEPLOYMENTS} SINCE ${context.span.fromMs} UNTIL ${context.span.toMs}`);
+  for (const row of rows) {
+    const what = ['deployment', row['entity.name'], row.version].filter(Boolean).join(' ');
+    context.findings.annotate(Number(row.timestamp), 'deployment', row.description ? `${what}: ${row.description}` : what);
+  }
+}
+
+const setsItsTime = ({ query }: SourceQuery): boolean =>
+  /\s(SINCE|UNTIL|TIMESERIES|COMPARE\s+WITH)\b/i.test(query.replace(/'[^']*'|`[^`]*`/g, ''));
+
+export const metricSource: PulledSource = {
+  kind: 'pulled',
+  name: 'newrelic',
+  example: 'ACCOUNT_ID',
+  fromVariable: 'NEW_RELIC_ACCOUNT_ID',
+  secrets: ['NEW_RELIC_API_KEY'],
+  supportedKeys: ['queries', 'where'],
+  validate({ settings, variable }) {
+    const address = addressOf(variable);
+    const errors = address === undefined ? ['NEW_RELIC_REGION must be US or EU'] : validateSourceAddress(address);
+    if (!/^\d{1,10}$/.test(settings.from)) errors.push('the account ID must be a number');
+    if (variable('NEW_RELIC_API_KEY') === undefined) errors.push('NEW_RELIC_API_KEY is not set: set it to a user key');
+    for (const { name } of settings.queries.filter(setsItsTime))
+      errors.push(`query ${name}: remove SINCE, UNTIL, TIMESERIES and COMPARE WITH; the time range of the run is used`);
+    return errors;
+  },
+  check: async (context) => (await run(context, 'SELECT count(*) FROM SystemSample SINCE 1 minute ago')).nowMs,
+  async pull(context) {
+    const { settings, part } = context;
+    await part('deployments', () => pullDeployments(context));
+    for (const query of queriesOf(settings, agentQueries(settings.where))) await part(query.name, () => pullQuery(context, query));
+  },
+};

@@ -1,0 +1,37 @@
+// Metric source `scouts`: the metrics that scouts measured on the hosts under test, aggregated from their windows in
+// the same way as the summary's host table. Counters become per-second rates. A metric that was always zero produces no
+// series.
+
+import {
+  addToHostTracks,
+  createHostTracks,
+  type HostTracks,
+  meanOfTrack,
+  SCOUT_WINDOWS_TRACK,
+  sortedTracks,
+} from '../aggregate/host-tracks.ts';
+import type { WindowSource } from './metric.ts';
+
+export const metricSource: WindowSource<HostTracks> = {
+  kind: 'windows',
+  name: 'scouts',
+  watch(all = createHostTracks()) {
+    return {
+      state: all,
+      onWindow(_node, window) {
+        if (window.load.length === 0) addToHostTracks(all, window);
+      },
+      emit(findings) {
+        const times = [...all.points.keys()].map((key) => key * all.stepMs);
+        for (const track of sortedTracks(all)) {
+          const { host, service, metric, kind, unit } = track;
+          const values = times.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs));
+          if (metric === SCOUT_WINDOWS_TRACK || !values.some(Boolean)) continue;
+          const name = kind === 'counter' ? `${metric}_per_second` : metric;
+          const add = findings.addSeries({ name, unit, tags: service === '' ? { host } : { host, service } });
+          for (const [index, value] of values.entries()) if (value !== null) add(times[index]!, value);
+        }
+      },
+    };
+  },
+};

@@ -1,0 +1,90 @@
+// Saves pulled metrics in the run folder, because sources expire their data: Sensu within minutes, Prometheus within
+// weeks. Later reports use the saved data automatically. A new pull replaces it, unless the new result is empty or has
+// less data for the same query.
+
+import { hash } from 'node:crypto';
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { MetricSourceData } from '../../schemas/analysis-types.ts';
+import { metricUnitSchema } from './source-config.ts';
+import type { ChosenSource } from './pull.ts';
+import { gapOf } from './reading-builder.ts';
+
+export const SAVED_READINGS_FILE = 'sources.json';
+
+export interface PulledReading {
+  /** Hash of the query settings, which shows whether two readings are comparable. */
+  readonly question: string;
+  readonly reading: MetricSourceData;
+}
+
+const maybeNumber = z.number().nullable();
+const READING = z.object({
+  source: z.string(),
+  series: z.array(
+    z.object({
+      name: z.string(),
+      tags: z.record(z.string(), z.string()),
+      unit: metricUnitSchema,
+      atMs: z.array(z.number()),
+      values: z.array(maybeNumber),
+    }),
+  ),
+  markers: z.array(z.object({ atMs: z.number(), kind: z.string(), text: z.string() })),
+  missing: z.array(z.object({ text: z.string(), fromMs: maybeNumber, toMs: maybeNumber })),
+});
+const SAVED = z.object({
+  sourcesVersion: z.literal(1),
+  runId: z.string(),
+  pulled: z.array(z.object({ question: z.string(), reading: READING })),
+});
+
+export const settingsHashOf = ({ settings, clockAheadMs }: ChosenSource): string =>
+  hash('sha256', JSON.stringify([settings, clockAheadMs]));
+
+const sizeOf = ({ reading }: PulledReading): number =>
+  reading.series.reduce((sum, { values }) => sum + values.filter((value) => value !== null).length, reading.markers.length);
+
+/** Returns null if the file is corrupt, or belongs to another run or version. */
+function readSaved(path: string, runId: string): PulledReading[] | null {
+  if (!existsSync(path)) return [];
+  try {
+    const saved = SAVED.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return saved.runId === runId ? saved.pulled : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Merges the saved readings with the fresh ones, saves the better of each, and returns the readings to show. */
+export function mergeWithSaved(folder: string, runId: string, fresh: readonly PulledReading[]): MetricSourceData[] {
+  const path = join(folder, SAVED_READINGS_FILE);
+  const before = readSaved(path, runId);
+  const warnings = before === null ? ['the file is corrupt or belongs to another run, and was ignored'] : [];
+  const saved = new Map(before?.map((each) => [each.reading.source, each]));
+  const shown = new Map(before?.map(({ reading }) => [reading.source, reading]));
+  for (const now of fresh) {
+    const { source, missing } = now.reading;
+    const old = saved.get(source);
+    if (old !== undefined && sizeOf(now) < (old.question === now.question ? sizeOf(old) : 1)) {
+      const note = gapOf(`showing data from an earlier pull; latest pull: ${missing[0]?.text ?? 'less data'}`);
+      shown.set(source, { ...old.reading, missing: [note, ...old.reading.missing] });
+      continue;
+    }
+    shown.set(source, now.reading);
+    if (sizeOf(now) > 0) saved.set(source, now);
+  }
+  if (fresh.some((now) => saved.get(now.reading.source) === now)) {
+    try {
+      const draft = `${path}.${process.pid}`;
+      writeFileSync(draft, JSON.stringify({ sourcesVersion: 1, runId, pulled: [...saved.values()] }));
+      renameSync(draft, path);
+    } catch (error) {
+      warnings.push(`the pulled data could not be saved: ${(error as NodeJS.ErrnoException).code}`);
+    }
+  }
+  if (warnings.length > 0)
+    shown.set(SAVED_READINGS_FILE, { source: SAVED_READINGS_FILE, series: [], markers: [], missing: warnings.map(gapOf) });
+  return [...shown.values()];
+}

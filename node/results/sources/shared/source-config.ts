@@ -1,0 +1,95 @@
+// Resolves `--source NAME=FROM` flags and a sources file to the list of sources to query, or to all errors in them. No
+// source is contacted. Error messages never repeat an address or a line of the file, which might contain a password.
+
+import { parseDocument } from 'yaml';
+import { z } from 'zod';
+import { parseDuration } from '../../../base/duration.ts';
+import { fail, ok, type Problem, type Result } from '../../../base/errors.ts';
+import { suggestion } from '../../../base/suggest.ts';
+import type { PulledSource, SourceContext } from '../metric.ts';
+import { type ChosenSource, sourceTitleOf } from './pull.ts';
+
+/** Each source can add two megabytes to a report. */
+const SOURCES_MAX = 20;
+const QUERIES_MAX = 30;
+const TIMEOUT_MS = 60_000;
+
+export const metricUnitSchema = z.enum(['ms', 'bytes', 'count', 'percent', 'bps', 'mos', 'usd']);
+
+const NO_DURATION = 'must be a duration such as 90s';
+const DURATION = z
+  .string(NO_DURATION)
+  .transform((text) => (parseDuration(text.replace(/^-/, '')) ?? Number.NaN) * (text.startsWith('-') ? -1 : 1))
+  .pipe(z.number(NO_DURATION));
+const QUERY = z.strictObject({ name: z.string().min(1), query: z.string().min(1), unit: metricUnitSchema.default('count') });
+const ENTRY = z.strictObject({
+  source: z.string(),
+  from: z.union([z.string(), z.number().transform(String)]).optional(),
+  where: z.string().min(1).optional(),
+  defaults: z.boolean().optional(),
+  queries: z.array(QUERY).max(QUERIES_MAX).optional(),
+  timeout: DURATION.pipe(z.number().positive()).optional(),
+  clockAhead: DURATION.optional(),
+});
+const FILE = z.strictObject({ sources: z.array(ENTRY).min(1) });
+
+export type SourceEntry = z.infer<typeof ENTRY>;
+
+const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_SOURCE', message, hint });
+
+export function entryOfFlag(text: string): SourceEntry {
+  const [source = '', ...rest] = text.split('=');
+  return { source, from: rest.join('=') };
+}
+
+export function entriesOfFile(text: string, path: string): Result<SourceEntry[]> {
+  const hint = `the file must contain a list "sources:" whose entries have the keys ${Object.keys(ENTRY.shape).join(', ')}; pass secrets in environment variables`;
+  const document = parseDocument(text);
+  const [error] = document.errors;
+  if (error !== undefined)
+    return fail(
+      problem(`${path} is not valid YAML at line ${error.linePos?.[0].line}`, 'indent with plain spaces, and put queries in quotes'),
+    );
+  try {
+    const file = FILE.safeParse(document.toJS());
+    if (file.success) return ok(file.data.sources);
+    return fail(...file.error.issues.map((issue) => problem(`${path}: ${issue.path.join('.') || 'top level'}: ${issue.message}`, hint)));
+  } catch {
+    return fail(problem(`${path} has aliases that cannot be resolved`, 'quote strings that begin with *'));
+  }
+}
+
+function chooseOne(entry: SourceEntry, known: readonly PulledSource[], variable: SourceContext['variable']): Result<ChosenSource> {
+  const source = known.find(({ name }) => name === entry.source);
+  if (source === undefined) {
+    const word = entry.source.replace(/[^\w-].*/s, '');
+    const names = known.map(({ name }) => name);
+    return fail(problem(`unknown metric source "${word}"`, `use NAME=FROM; ${suggestion(word, names)}`));
+  }
+  const { name, fromVariable, example, supportedKeys, secrets } = source;
+  const from = entry.from || (fromVariable === undefined ? '' : (variable(fromVariable) ?? ''));
+  const settings = { from, queries: entry.queries ?? [], defaults: entry.defaults ?? true, where: entry.where };
+  const errors = from === '' ? ['no address is given'] : source.validate({ settings, variable });
+  for (const key of ['queries', 'where'] as const)
+    if (entry[key] !== undefined && !supportedKeys.includes(key)) errors.push(`this source does not support ${key}`);
+  if (!settings.defaults && settings.queries.length === 0) errors.push('nothing to query: defaults is false and there are no queries');
+  if (new Set(settings.queries.map((query) => query.name)).size < settings.queries.length) errors.push('two queries have the same name');
+  const hint = `for example --source ${name}=${example}${secrets.length === 0 ? '' : `; set the credentials in ${secrets.join(' or ')}`}`;
+  if (errors.length > 0) return fail(...errors.map((text) => problem(`source ${name}: ${text}`, hint)));
+  return ok({ source, settings, timeoutMs: entry.timeout ?? TIMEOUT_MS, clockAheadMs: entry.clockAhead ?? null });
+}
+
+export function chooseSources(
+  entries: readonly SourceEntry[],
+  known: readonly PulledSource[],
+  variable: SourceContext['variable'],
+): Result<ChosenSource[]> {
+  if (entries.length > SOURCES_MAX)
+    return fail(problem(`${entries.length} metric sources are specified`, `specify at most ${SOURCES_MAX}`));
+  const results = entries.map((entry) => chooseOne(entry, known, variable));
+  const chosen = results.flatMap((result) => (result.ok ? result.value : []));
+  const problems = results.flatMap((result) => (result.ok ? [] : result.problems));
+  const duplicates = chosen.map(sourceTitleOf).filter((title, index, all) => all.indexOf(title) < index);
+  problems.push(...duplicates.map((title) => problem(`source ${title} is specified twice`, 'specify it once, with all its queries')));
+  return problems.length > 0 ? fail(...problems) : ok(chosen);
+}

@@ -1,0 +1,202 @@
+// Turns an error into a diagnosis: what happened, at which address, and a hint on what to do. The choice depends only on
+// the error's cause and fields (base/error-fields.ts). A cause that is not listed here is shown with its example.
+
+import type { ErrorFields } from '../../base/error-fields.ts';
+import { TLS_CODES } from '../../base/network-cause.ts';
+import { legacyErrorFields } from './legacy-error-fields.ts';
+import type { ErrorCount } from '../../stats/stats-types.ts';
+import { formatCount, plural } from '../../stats/units.ts';
+
+interface DiagnosisText {
+  readonly text: string;
+  readonly hint: string | null;
+  /** Replaces `hint` if the target never responds, because less load does not help then. */
+  readonly unresponsiveHint?: string;
+}
+
+const HANGS = 'the target accepts connections but never responds; check whether it is hung';
+const CHECK_LOG = "check the target's log";
+const RECONNECT = 'set `reconnect` to make endpoints reconnect';
+const SEE_EXCHANGE = '`quilt-swarm run --once` prints the full request and response';
+const NO_CONNECTION: DiagnosisText = {
+  text: 'connection timed out',
+  hint: 'check the address, and that no firewall blocks this machine',
+};
+
+/** Causes for which no response arrived. */
+const NO_RESPONSE_DIAGNOSES: Readonly<Record<string, DiagnosisText>> = {
+  'connect-refused': { text: 'connection refused', hint: 'start the service, or correct its address or port under `targets`' },
+  'connect-timeout': NO_CONNECTION,
+  timeout: { text: 'request timed out', hint: 'run fewer endpoints, or raise `timeout`', unresponsiveHint: HANGS },
+  unanswered: {
+    text: 'requests were still pending when the endpoints stopped',
+    hint: 'run fewer endpoints, or let them run longer',
+    unresponsiveHint: HANGS,
+  },
+  'never-sent': {
+    text: 'scheduled requests were not sent because responses took longer than `every`',
+    hint: 'spread the rate over more endpoints to keep it up while the target is slow',
+    unresponsiveHint: HANGS,
+  },
+  unreachable: {
+    text: 'host or network unreachable',
+    hint: 'check that this machine is in the right network; it may need a VPN or `proxy`',
+  },
+  dns: { text: 'the host name does not resolve', hint: 'check its spelling under `targets`, and the DNS settings of this machine' },
+  reset: {
+    text: 'connection reset',
+    hint: `${CHECK_LOG}, and the connection limits of any proxy or load balancer in front of it`,
+    unresponsiveHint: `if the target uses TLS, write https:// or wss://; otherwise ${CHECK_LOG}`,
+  },
+  'proxy-refused': { text: 'the proxy refused the connection', hint: 'check `proxy` and its credentials' },
+};
+
+/** Causes that mean that the client stopped waiting. The stage indicates what it was waiting for. */
+const TIMEOUTS: ReadonlySet<string> = new Set(['timeout', 'connect-timeout', 'unanswered']);
+const TIMEOUT_DIAGNOSES: Readonly<Partial<Record<NonNullable<ErrorFields['stage']>, DiagnosisText>>> = {
+  connect: NO_CONNECTION,
+  upgrade: { text: 'no response to the WebSocket handshake', hint: HANGS },
+  // Over UDP a wrong port looks the same as a hung gatekeeper.
+  ras: {
+    text: 'no response from the gatekeeper',
+    hint: 'check that it is running, that this is its RAS port (usually 1719), and that no firewall blocks UDP',
+  },
+};
+
+/** Causes for which a response arrived, but not the expected one. `$1` is filled in from the cause. */
+const RESPONSE_DIAGNOSES: readonly (readonly [RegExp, DiagnosisText])[] = [
+  [/^status-(401|403|407)$/, { text: 'status $1', hint: "check the endpoints' credentials and login steps" }],
+  [
+    /^status-(3\d\d)$/,
+    {
+      text: 'redirected ($1)',
+      hint: 'this is often a redirect to a login page; if the redirect is correct, add its status to `expect`',
+    },
+  ],
+  [/^status-404$/, { text: 'status 404', hint: 'check the path or address that the scenario requests' }],
+  [/^status-429$/, { text: 'status 429', hint: "the target is rate limiting; lower the rate, or raise the target's limit" }],
+  [/^status-(5\d\d)$/, { text: 'status $1', hint: CHECK_LOG }],
+  [/^status-(4\d\d)$/, { text: 'status $1', hint: SEE_EXCHANGE }],
+  [/^status-(\d+)$/, { text: 'status $1', hint: null }],
+  [/^check-failed:(.*)$/s, { text: "the check '$1' failed", hint: null }],
+  [/^capture-failed:(.*)$/s, { text: "the capture '$1' found no value in the response", hint: SEE_EXCHANGE }],
+  [
+    /^redirect-refused$/,
+    { text: "a redirect led to a host that is not among the run's targets", hint: 'add the host to `targets` if it may receive load' },
+  ],
+  [/^auth-rejected$/, { text: 'authentication rejected', hint: 'check the user and password under `auth`' }],
+  [/^redirect-limit$/, { text: 'too many redirects', hint: null }],
+  [/^garbage$/, { text: 'malformed response', hint: 'check the port, and that the target uses this protocol on it' }],
+  [/^message$/, { text: 'a message matched `failWhen`', hint: null }],
+  [/^closed-1006$/, { text: 'connection lost', hint: `${CHECK_LOG}; ${RECONNECT}` }],
+  [
+    /^closed-1009$/,
+    { text: 'a message was too large for one side', hint: '`messageBytesMax` sets the largest message that endpoints accept' },
+  ],
+  [/^closed-(\d+)$/, { text: 'closed by the target with code $1', hint: RECONNECT }],
+  [
+    /^dtls-closed$/,
+    {
+      text: 'the target closed the media connection',
+      hint: `some servers do this when the publisher leaves, so let it run longer than its viewers, or ${RECONNECT}`,
+    },
+  ],
+  [/^consent-expired$/, { text: 'the media server stopped responding', hint: 'check that it is still running, and read its log' }],
+  [/^media-stopped$/, { text: 'media stopped', hint: 'check that the server and the publisher are still running' }],
+  [/^restart-refused$/, { text: 'the ICE restart was refused', hint: 'not every server supports it; remove `ice.restartEvery`' }],
+];
+
+const UNTRUSTED: DiagnosisText = {
+  text: 'the certificate is not trusted',
+  hint: 'for a private CA, set NODE_EXTRA_CA_CERTS=FILE in the environment or `tls: { ca: FILE }` in the behavior; `insecureTls: true` accepts any certificate',
+};
+const WRONG_NAME: DiagnosisText = {
+  text: 'certificate hostname mismatch',
+  hint: "use the certificate's name under `targets`, or set `tls: { serverName: NAME }`",
+};
+const NOT_TLS: DiagnosisText = { text: 'the port does not use TLS', hint: 'write http:// or ws://, or use the TLS port' };
+
+const UPGRADE_REFUSED: DiagnosisText = {
+  text: 'the WebSocket handshake returned 400',
+  hint: 'a Socket.IO server needs `protocol: socket.io` in the behavior, which requests /socket.io/?EIO=4&transport=websocket; other servers may need `subprotocols` or `headers`',
+};
+const NO_STREAM: DiagnosisText = {
+  text: 'status 404',
+  hint: 'check that the URL is the WHIP or WHEP endpoint (MediaMTX: /NAME/whip and /NAME/whep), and that the stream is published before viewers join',
+};
+
+export interface ErrorDiagnosis {
+  /** What happened, with the detail that decides what to do. */
+  readonly text: string;
+  /** host:port; null when it is unknown or does not help. */
+  readonly address: string | null;
+  /** The request that the example is from; null when it is unknown. */
+  readonly request: string | null;
+  readonly hint: string | null;
+  readonly unresponsiveHint: string | null;
+  /** No response arrived. */
+  readonly isNoResponse: boolean;
+}
+
+function noResponseDiagnosis(cause: string, { stage, code, tlsError = code }: ErrorFields): DiagnosisText | undefined {
+  if (cause === 'tls') {
+    const { text, hint } = code === TLS_CODES.notTls ? NOT_TLS : code === TLS_CODES.wrongName ? WRONG_NAME : UNTRUSTED;
+    return { text: tlsError === undefined ? text : `${text} (${tlsError})`, hint };
+  }
+  const byStage = stage !== undefined && TIMEOUTS.has(cause) ? TIMEOUT_DIAGNOSES[stage] : undefined;
+  return byStage ?? (Object.hasOwn(NO_RESPONSE_DIAGNOSES, cause) ? NO_RESPONSE_DIAGNOSES[cause] : undefined);
+}
+
+function responseDiagnosis(cause: string, { stage, request }: ErrorFields): DiagnosisText {
+  if (cause === 'status-404' && stage === 'signaling' && request === 'offer') return NO_STREAM;
+  if (cause === 'status-400' && stage === 'upgrade') return UPGRADE_REFUSED;
+  for (const [pattern, { text, hint }] of RESPONSE_DIAGNOSES) if (pattern.test(cause)) return { text: cause.replace(pattern, text), hint };
+  return { text: cause.replaceAll('-', ' '), hint: null };
+}
+
+export function diagnoseError(error: Pick<ErrorCount, 'cause' | 'example' | 'fields'>): ErrorDiagnosis {
+  const cause = error.cause.replace(/^register-/, '');
+  const fields = error.fields ?? legacyErrorFields(cause, error.example);
+  const silent = noResponseDiagnosis(cause, fields);
+  const { text, hint, unresponsiveHint = hint } = silent ?? responseDiagnosis(cause, fields);
+  // A status code proves that the address is right, and the example with the response body is more useful.
+  const address = cause.startsWith('status-') ? null : (fields.address ?? null);
+  return { text, hint, unresponsiveHint, address, request: fields.request ?? null, isNoResponse: silent !== undefined };
+}
+
+/** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
+const LOGIN_REFUSED = /^(register-)?status-(401|403|407)$/;
+
+/** Returns the error that most likely prevented endpoints from joining: a rejected login, or else the most frequent error. */
+export function likelyJoinError<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[]): T | null {
+  const rejections = errors.filter(({ cause }) => LOGIN_REFUSED.test(cause));
+  return (rejections.length > 0 ? rejections : errors).reduce<T | null>(
+    (most, error) => (most !== null && most.count >= error.count ? most : error),
+    null,
+  );
+}
+
+/** Formats the diagnosis as part of a sentence. `total` is the number of all errors. */
+export function diagnosisText(error: ErrorCount, total: number): string {
+  const { text, address } = diagnoseError(error);
+  const counts = `${formatCount(error.count)} of ${formatCount(total)} errors`;
+  return address === null ? `${text}, ${counts} (${error.example})` : `${text} at ${address}, ${counts}`;
+}
+
+const GENERATOR_ERROR_TEXTS: Readonly<Record<string, string>> = {
+  'cannot-render': 'a variable in `${...}` had no value',
+  'target-refused': "a host was not among the run's targets",
+  'invalid-request': 'a request was invalid and could not be sent',
+  'memory-exhausted': 'too many large responses were being read concurrently',
+  'sockets-exhausted': 'this machine ran out of sockets or ports',
+  'register-sockets-exhausted': 'this machine ran out of sockets or ports for registration',
+  'listen-port': 'this machine could not listen on a port',
+};
+
+/** Describes an error of the load generator itself. */
+export function generatorErrorText({ cause, count }: Pick<ErrorCount, 'cause' | 'count'>): string {
+  // This error is counted once for each endpoint that the worker ran.
+  if (cause === 'worker-died') return `a worker process died with ${plural(count, 'endpoint')}`;
+  const text = Object.hasOwn(GENERATOR_ERROR_TEXTS, cause) ? GENERATOR_ERROR_TEXTS[cause] : cause.replaceAll('-', ' ');
+  return `${text}, ${count === 1 ? 'once' : `${formatCount(count)} times`}`;
+}

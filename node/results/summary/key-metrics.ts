@@ -1,0 +1,116 @@
+// The key metrics with which the HTML report and the console begin: request rate, p95 latency and failure rate, followed
+// by media and streaming quality. A metric that was not measured is left out or explained, never shown as zero.
+
+import { qualityValues } from './quality-metrics.ts';
+import { type DashboardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from '../schemas/summary-types.ts';
+import { formatCount, formatMs, formatPercent, formatRate, formatValue } from '../../stats/units.ts';
+
+export interface KeyMetric {
+  readonly label: string;
+  readonly value: string;
+  readonly detail: string;
+  readonly isBad?: boolean;
+}
+
+const QUALITY_PER_TYPE_MAX = 2;
+/** Together with the three request metrics, this fills one row of tiles on a desktop. */
+const QUALITY_MAX = 3;
+
+const latencyMetric = (p95Ms: number | null, detail: string): KeyMetric =>
+  p95Ms === null
+    ? { label: 'p95 latency', value: 'none', detail: 'no responses', isBad: true }
+    : { label: 'p95 latency', value: formatMs(p95Ms), detail };
+
+/** The first statistic of each metric, so that two tiles show MOS and packet loss instead of MOS twice. */
+const qualityMetrics = (types: readonly TypeQuality[]): KeyMetric[] =>
+  types
+    .flatMap(({ type, values }) =>
+      values
+        .filter(({ metric }, index) => values.findIndex((other) => other.metric === metric) === index)
+        .slice(0, QUALITY_PER_TYPE_MAX)
+        .map(({ label, unit, value }) => ({
+          label: label.replace(/^./, (first) => first.toUpperCase()),
+          value: formatValue(value, unit),
+          detail: type,
+        })),
+    )
+    .slice(0, QUALITY_MAX);
+
+type RequestCounts = Pick<RequestSummary, 'count' | 'ratePerS' | 'failed' | 'judged' | 'p95'>;
+
+/** The first release stored no table by request, but its HTTP metrics have the same totals. */
+function httpCounts({ categories }: Summary): RequestCounts[] {
+  const metrics = categories.flatMap((category) => category.metrics);
+  const [sent, duration, failed] = ['http_reqs', 'http_req_duration', 'http_req_failed'].map(
+    (name) => metrics.find(({ metric }) => metric === name)?.values,
+  );
+  if (sent?.kind !== 'counter' || failed?.kind !== 'rate') return [];
+  const p95 = duration?.kind === 'trend' ? duration.p95 : null;
+  return [{ count: sent.sum, ratePerS: sent.ratePerS, failed: failed.pass, judged: failed.total, p95 }];
+}
+
+function requestMetrics(summary: Summary): KeyMetric[] {
+  const { requests } = summary;
+  const rows: readonly RequestCounts[] = requests?.rows.filter(({ group }) => group === null) ?? httpCounts(summary);
+  if (rows.length === 0) return [];
+  const sum = (read: (row: RequestCounts) => number): number => rows.reduce((total, row) => total + read(row), 0);
+  const failed = sum((row) => row.failed);
+  const evaluated = sum((row) => row.judged ?? row.count);
+  // Summaries of older versions have no total, and percentiles cannot be merged from the rows.
+  const p95s = (requests?.total === undefined ? rows : [requests.total]).flatMap(({ p95 }) => p95 ?? []);
+  const scope = requests?.total === undefined && rows.length > 1 ? 'slowest request' : 'all requests';
+  const failureRate = {
+    label: 'Failure rate',
+    value: formatPercent(failed / evaluated),
+    detail: `${formatCount(failed)} failed`,
+    isBad: failed > 0,
+  };
+  return [
+    {
+      label: 'Requests per second',
+      value: formatRate(sum((row) => row.ratePerS)),
+      detail: `${formatCount(sum((row) => row.count))} in total`,
+    },
+    latencyMetric(p95s.length === 0 ? null : Math.max(...p95s), requests === undefined ? 'HTTP requests' : scope),
+    ...(evaluated === 0 ? [] : [failureRate]),
+  ];
+}
+
+/** For endpoint types without requests, such as `rtp` and `exec`: their first latency, and how many endpoints failed. */
+function endpointMetrics({ categories, load: { total, groups } }: Summary): KeyMetric[] {
+  if (total.started === 0) return [];
+  const latencies = categories
+    .filter(({ category }) => groups.some(({ type }) => type === category))
+    .flatMap(({ metrics }) => metrics)
+    .flatMap(({ metric, unit, values }) => (unit === 'ms' && values.kind === 'trend' ? [latencyMetric(values.p95, metric)] : []));
+  const detail = `${formatCount(total.failed)} of ${formatCount(total.started)}`;
+  return [
+    ...latencies.slice(0, 1),
+    { label: 'Failed virtual users', value: formatPercent(total.failed / total.started), detail, isBad: total.failed > 0 },
+  ];
+}
+
+export function keyMetrics(summary: Summary): KeyMetric[] {
+  const requests = requestMetrics(summary);
+  const quality = summary.categories.map(({ category, metrics }) => ({
+    type: category,
+    values: qualityValues(metrics.filter(({ tags }) => Object.keys(tags).length === 0)),
+  }));
+  return [...(requests.length > 0 ? requests : endpointMetrics(summary)), ...qualityMetrics(quality)];
+}
+
+/** The same metrics during a run, over its last seconds. */
+export function liveKeyMetrics({ total, quality = [], groups }: DashboardView): KeyMetric[] {
+  const recently = `last ${RECENT_S} s`;
+  if (total === undefined) {
+    const p95s = groups.flatMap(({ p95Ms }) => p95Ms ?? []);
+    return [...(p95s.length === 0 ? [] : [latencyMetric(Math.max(...p95s), `slowest group, ${recently}`)]), ...qualityMetrics(quality)];
+  }
+  const { ratePerS, failedPerS, p95Ms } = total;
+  return [
+    { label: 'Requests per second', value: formatRate(ratePerS), detail: recently },
+    latencyMetric(p95Ms, recently),
+    { label: 'Failure rate', value: formatPercent(failedPerS / ratePerS), detail: recently, isBad: failedPerS > 0 },
+    ...qualityMetrics(quality),
+  ];
+}

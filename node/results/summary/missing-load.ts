@@ -1,0 +1,116 @@
+// Finds load that no node ran, by comparing each group's planned endpoints with those of the assigned shards, second by
+// second. It ignores the active endpoints: they can end early, which is for thresholds and errors to report. A second
+// whose only data was lost with a node also counts as missing. Gaps below the resolution of the windows are ignored,
+// because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import type { WindowGap } from '../aggregate/aggregate-query.ts';
+import type { TimeSpan } from '../impact/deviations.ts';
+import { LOST_PART } from '../schemas/lost-parts.ts';
+import type { NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+
+export interface MissingLoad {
+  /** Missing fraction of the group's planned endpoint time, from 0 to 1. */
+  readonly share: number;
+  readonly seconds: number;
+  /** The largest number of endpoints that were missing at the same time. */
+  readonly endpoints: number;
+}
+
+/** Time uncertainty of the levels. Each node reports them once a second at its own moment, in the next window that closes. */
+const UNCERTAINTY_MS = 2000;
+/** Fraction of the planned load. Less than this can be caused by the drift between the nodes' clocks in one second. */
+const MISSING_RATIO_MIN = 0.01;
+
+interface Second {
+  /** The planned load in the middle of the second. */
+  readonly planned: number;
+  /** The lowest planned load around the second, so that load which is just starting or ending is not missing. Zero means unknown. */
+  readonly least: number;
+  readonly missing: number;
+}
+
+/** Omits groups without missing load and the `excused` periods. The result is empty if the plan by group is unknown. */
+export function missingLoad(
+  { timeline }: Pick<Aggregate, 'timeline'>,
+  { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
+  excused: readonly TimeSpan[] = [],
+): ReadonlyMap<string, MissingLoad> {
+  const found = new Map<string, MissingLoad>();
+  const { stepMs: curveMs, groups = [] } = plannedCurve;
+  if (t0SwarmMs === null || endSwarmMs === null || curveMs <= 0) return found;
+  const pointMs = 1000 * timeline.stepS;
+  const lengthMs = endSwarmMs - t0SwarmMs;
+  for (const { name, active } of groups) {
+    const leastAbout = (fromMs: number, toMs: number): number => {
+      if (fromMs < UNCERTAINTY_MS || toMs + UNCERTAINTY_MS > lengthMs) return 0;
+      const near = active.slice(Math.floor((fromMs - UNCERTAINTY_MS) / curveMs), Math.ceil((toMs + UNCERTAINTY_MS) / curveMs) + 1);
+      return near.length === 0 ? 0 : Math.min(...near);
+    };
+    const seconds: Second[] = [];
+    for (let key = Math.ceil(t0SwarmMs / pointMs); (key + 1) * pointMs <= endSwarmMs; key++) {
+      const fromMs = key * pointMs - t0SwarmMs;
+      const least = leastAbout(fromMs, fromMs + pointMs);
+      // A node's last windows are lost with it.
+      const isExcused = excused.some((span) => (key + 1) * pointMs + UNCERTAINTY_MS > span.fromMs && key * pointMs < span.toMs);
+      const missing = isExcused ? 0 : least - (timeline.points.get(key)?.load.get(name)?.ownedMs ?? 0) / pointMs;
+      seconds.push({ planned: active[Math.round((fromMs + pointMs / 2) / curveMs)] ?? 0, least, missing });
+    }
+    const gone = sumOf(seconds, pointMs);
+    if (gone.points === 0) continue;
+    const plannedMs = active.reduce((sum, count, at) => sum + (at * curveMs < lengthMs ? count * curveMs : 0), 0);
+    const share = Math.min(1, (gone.missing * pointMs) / plannedMs);
+    found.set(name, { share, seconds: gone.points * timeline.stepS, endpoints: Math.round(gone.endpoints) });
+  }
+  return found;
+}
+
+/** A node that dies loses its load, but a surviving node may have run the load whose windows are missing. */
+export function hasGapsOnSurvivors(gaps: readonly WindowGap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
+  const survivors = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
+  return gaps.some(({ node, isPart }) => !isPart && survivors.has(node));
+}
+
+/** Returns true if a node that had load was restarted, or one of the `lost` nodes sent its last window before the load ended. */
+export function hasDiedUnderLoad(
+  { nodes, tainted }: Pick<Aggregate, 'nodes' | 'tainted'>,
+  lost: readonly Pick<NodeFacts, 'node'>[],
+  endSwarmMs: number | null,
+): boolean {
+  const endedEarly = ({ node }: Pick<NodeFacts, 'node'>): boolean =>
+    (nodes.get(node)?.newestStartMs ?? Number.NEGATIVE_INFINITY) + UNCERTAINTY_MS < (endSwarmMs ?? Number.NEGATIVE_INFINITY);
+  return (
+    lost.some(endedEarly) || tainted.some(({ node, reasons }) => reasons.includes(LOST_PART.node) && (nodes.get(node)?.started ?? 0) > 0)
+  );
+}
+
+/** Less than half an endpoint is an artifact of a window boundary. */
+const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0.5, least * MISSING_RATIO_MIN);
+
+/** Sums the missing load. A gap that reaches the last second with a known plan is extended into the adjacent unknown seconds. */
+function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; points: number; endpoints: number } {
+  const gone = { missing: 0, points: 0, endpoints: 0 };
+  const isEdge = (at: number): boolean => (seconds[at]?.least ?? 1) === 0 && (seconds[at]?.planned ?? 0) > 0;
+  const isPairAt = (at: number): boolean => at >= 0 && seconds.slice(at, at + 2).filter(isMissing).length === 2;
+  for (let from = 0; from < seconds.length; from++) {
+    if (!isMissing(seconds[from]!)) continue;
+    let to = from;
+    while (to < seconds.length && isMissing(seconds[to]!)) to += 1;
+    // A stalled node reports the level that it had after the stall, which can fill one second of a gap. The two halves
+    // are one gap.
+    const isHalf = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
+    if ((to - from) * pointMs > UNCERTAINTY_MS || isHalf) {
+      let [first, last] = [from, to];
+      while (isEdge(first - 1)) first -= 1;
+      while (isEdge(last)) last += 1;
+      for (let at = first; at < last; at++) {
+        const { planned, missing } = seconds[Math.min(Math.max(at, from), to - 1)]!;
+        gone.missing += at < from || at >= to ? Math.min(missing, seconds[at]!.planned, planned) : missing;
+        gone.endpoints = Math.max(gone.endpoints, at < from || at >= to ? 0 : missing);
+      }
+      gone.points += last - first;
+    }
+    from = to;
+  }
+  return gone;
+}

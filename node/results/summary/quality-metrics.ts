@@ -1,0 +1,40 @@
+// The few metrics that describe media and streaming quality, for the compact summary and the live view. They are matched
+// by name, because a stored summary has nothing else and because SIP, H.323, RTP and WebRTC share the same suffixes.
+
+import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { MetricValues, QualityValue } from '../schemas/summary-types.ts';
+
+type Statistic = 'avg' | 'p5' | 'p95' | 'rate';
+
+/** In display order. Each trend shows its bad end: p5 where more is better, p95 where less is. */
+const QUALITY: readonly (readonly [name: RegExp, label: string, statistic: Statistic])[] = [
+  [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS avg', 'avg'],
+  [/^(sip|h323|rtp|webrtc)_mos$/, 'MOS p5', 'p5'],
+  [/^webrtc_video_score$/, 'video score p5', 'p5'],
+  [/^(sip_rtp|h323_rtp|rtp|webrtc)_lost$/, 'packet loss', 'rate'],
+  [/^webrtc_frozen$/, 'frozen', 'rate'],
+  [/^(sip_rtp|h323_rtp|rtp|webrtc)_jitter$/, 'jitter p95', 'p95'],
+  [/^hls_stalled$/, 'stalled', 'rate'],
+  [/^hls_first_frame$/, 'startup p95', 'p95'],
+  [/^hls_latency$/, 'live latency p95', 'p95'],
+  [/^hls_bitrate$/, 'bitrate avg', 'avg'],
+  [/^ws_delivery_ratio$/, 'messages delivered', 'rate'],
+  [/^ws_audience$/, 'audience reached', 'rate'],
+];
+
+export const isQualityMetric = (metric: string): boolean => QUALITY.some(([name]) => name.test(metric));
+
+function statisticOf(values: MetricValues, statistic: Statistic): number | undefined {
+  if (statistic === 'rate') return values.kind === 'rate' ? values.pass / values.total : undefined;
+  if (values.kind !== 'trend') return undefined;
+  return statistic === 'p5' ? values.low?.p5 : values[statistic];
+}
+
+/** Picks the quality values from the metrics of one endpoint type. The result is empty for a type without media. */
+export const qualityValues = (metrics: readonly { metric: string; unit: MetricUnit; values: MetricValues }[]): QualityValue[] =>
+  QUALITY.flatMap(([name, label, statistic]) =>
+    metrics.flatMap(({ metric, unit, values }) => {
+      const value = name.test(metric) ? statisticOf(values, statistic) : undefined;
+      return value === undefined ? [] : [{ metric, label, unit, value }];
+    }),
+  );

@@ -1,0 +1,50 @@
+// Builds notes about requests that were redirected to another page. A redirect to a login page means that the endpoints
+// were not logged in, although all metrics look healthy. If a run tests a single URL, its metrics describe the
+// redirect's destination.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+
+/** Counter of redirected requests, by `name` and destination (`to`). */
+export const REDIRECTED = 'http_reqs_redirected';
+/** All requests, by `name` and `status`. */
+const REQUESTS = 'http_reqs';
+const FRACTION_MIN = 0.01;
+
+const LOGIN =
+  /(?<![a-z])(log|sign)[-_]?(in|on)(?![a-z])|(?<![a-z])(sso|oauth2?|authorize|authenticate)(?![a-z])|\/auth(?![a-z])|session\/new/i;
+export const isLoginPage = (url: string): boolean => LOGIN.test(url.replace(/[?#].*$/s, ''));
+
+export function tagValuesOf(aggregate: Aggregate, metric: string, tag: string, wanted: Readonly<Record<string, string>>): string[] {
+  const series = [...aggregate.series.values()].filter(
+    ({ metric: own, tags }) => own === metric && Object.entries(wanted).every(([name, value]) => tags[name] === value),
+  );
+  return [...new Set(series.flatMap(({ tags }) => tags[tag] ?? []))];
+}
+
+export function redirectNotes(aggregate: Aggregate, group: string): string[] {
+  const countOf = (metric: string, tags: Readonly<Record<string, string>>): number => {
+    const found = selectMetric(aggregate, metric, { group, ...tags });
+    return found?.kind === 'counter' ? found.sum : 0;
+  };
+  const names = tagValuesOf(aggregate, REQUESTS, 'name', { group });
+  // A journey that logs in requests the login page on purpose.
+  const logsIn = names.some(isLoginPage);
+  return names.flatMap((name) => {
+    const answered = countOf(REQUESTS, { name }) - countOf(REQUESTS, { name, status: '3xx' });
+    const destinations = tagValuesOf(aggregate, REDIRECTED, 'to', { group, name })
+      .map((to) => ({ to, count: countOf(REDIRECTED, { name, to }) }))
+      .filter(({ count }) => count > FRACTION_MIN * answered)
+      .sort((one, other) => other.count - one.count);
+    const login = logsIn ? undefined : destinations.find(({ to }) => isLoginPage(to));
+    const destination = login ?? (names.length === 1 ? destinations[0] : undefined);
+    if (destination === undefined) return [];
+    const isAll =
+      names.length === 1
+        ? `${name} redirects to ${destination.to}, and the metrics describe that page`
+        : `${name} redirects to ${destination.to}`;
+    return [
+      `${isAll}${login === undefined ? '' : ', which looks like a login page: the endpoints were probably not logged in'} (${group})`,
+    ];
+  });
+}

@@ -1,0 +1,114 @@
+// Builds the per-request table: count, failures and latency by request name. The endpoint types define which metrics
+// make up the rows (results/aggregate/request-tally.ts). The number of rows is limited because names may come from the target. The
+// remaining requests are combined into one row, whose percentiles also come from merged histograms.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
+import type { TypeMetrics } from '../../stats/stats-types.ts';
+import type { RequestSummary, RequestsSummary } from '../schemas/summary-types.ts';
+import { plural } from '../../stats/units.ts';
+
+/** Maximum number of rows in each part of the table, excluding the combined row. */
+export const REQUESTS_MAX = 50;
+
+/** One request of one group, or a combination of several in which `count` and `failed` are summed. */
+interface RequestTotals {
+  readonly name: string;
+  readonly type: string;
+  readonly group: string | null;
+  readonly count: number;
+  readonly judged: number;
+  readonly failed: number;
+  readonly latencies: readonly Histogram[];
+}
+
+interface RowAccumulator extends RequestSums {
+  readonly rule: RequestRule;
+  readonly name: string;
+  readonly group: string;
+  readonly latencies: Histogram[];
+}
+
+function collectRows(aggregate: Aggregate, types: readonly TypeMetrics[]): RequestTotals[] {
+  const rules = requestRules(types);
+  const found = new Map<string, RowAccumulator>();
+  for (const series of aggregate.series.values()) {
+    for (const rule of rules.get(series.metric) ?? []) {
+      const name = requestName(rule, series.tags);
+      if (name === null || series.kind === 'gauge') continue;
+      const group = series.tags.group ?? '';
+      const key = `${rule.type}\u001f${name}\u001f${group}`;
+      const row = found.get(key) ?? { rule, name, group, latencies: [], counted: 0, judged: 0, failed: 0 };
+      found.set(key, row);
+      if (series.kind !== 'trend') addSums(row, rule.part, series);
+      else if (rule.part === 'latency') row.latencies.push(series.histogram);
+    }
+  }
+  return [...found.values()].map((row) => {
+    const answered = row.latencies.reduce((sum, { count }) => sum + count, 0);
+    const { name, group, failed, latencies } = row;
+    const { type, isEachJudged } = row.rule;
+    const count = requestCount(answered, row);
+    return { name, type, group, count, judged: isEachJudged ? count : row.judged, failed, latencies };
+  });
+}
+
+const combineRows = (rows: readonly RequestTotals[], as: Pick<RequestTotals, 'name' | 'type' | 'group'>): RequestTotals => ({
+  ...as,
+  count: rows.reduce((sum, { count }) => sum + count, 0),
+  judged: rows.reduce((sum, { judged }) => sum + judged, 0),
+  failed: rows.reduce((sum, { failed }) => sum + failed, 0),
+  latencies: rows.flatMap(({ latencies }) => latencies),
+});
+
+const keyOf = ({ type, name, group }: RequestTotals): string => `${type}\u001f${name}\u001f${group}`;
+const compareRows = (left: RequestTotals, right: RequestTotals): number =>
+  right.failed - left.failed || right.count - left.count || (keyOf(left) < keyOf(right) ? -1 : 1);
+
+/** Keeps the first rows and combines all others into one. */
+function limitRows(rows: readonly RequestTotals[], group: string | null): RequestTotals[] {
+  const sorted = [...rows].sort(compareRows);
+  const others = sorted.slice(REQUESTS_MAX);
+  if (others.length === 0) return sorted;
+  return [...sorted.slice(0, REQUESTS_MAX), combineRows(others, { name: plural(others.length, 'other'), type: '', group })];
+}
+
+function summaryOf({ name, type, group, count, judged, failed, latencies }: RequestTotals, durationMs: number): RequestSummary {
+  const histogram = createHistogram();
+  for (const latency of latencies) mergeHistograms(histogram, latency);
+  const at = (percentile: number): number | null => (histogram.count === 0 ? null : valueAtPercentile(histogram, percentile));
+  return {
+    name,
+    type,
+    group,
+    count,
+    ratePerS: count / Math.max(durationMs / 1000, 0.001),
+    failed,
+    ...(judged === count ? {} : { judged }),
+    p50: at(50),
+    p95: at(95),
+    p99: at(99),
+    max: histogram.count === 0 ? null : histogram.maxUnits / UNITS_PER_VALUE,
+  };
+}
+
+/** Returns null if there were no requests. */
+export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
+  const requests = new Map<string, RequestTotals[]>();
+  for (const row of collectRows(aggregate, types)) {
+    if (row.count === 0) continue;
+    const key = `${row.type}\u001f${row.name}`;
+    const known = requests.get(key);
+    if (known === undefined) requests.set(key, [row]);
+    else known.push(row);
+  }
+  if (requests.size === 0) return null;
+  const whole = [...requests.values()].map((rows) => combineRows(rows, { name: rows[0]!.name, type: rows[0]!.type, group: null }));
+  const byGroup = [...requests.values()].flatMap((rows) => (rows.length > 1 ? rows : []));
+  return {
+    rows: [...limitRows(whole, null), ...limitRows(byGroup, 'others')].map((row) => summaryOf(row, durationMs)),
+    leftOut: Math.max(0, whole.length - REQUESTS_MAX),
+    total: summaryOf(combineRows(whole, { name: 'all', type: '', group: null }), durationMs),
+  };
+}

@@ -1,0 +1,60 @@
+// Builds the notes that are printed at the end of a run but do not fail it. They cover counters that their endpoint
+// type flags as a significant fraction of another counter, failed checks that no threshold covers, and redirects that
+// caused a different page to be measured.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { audienceNotes } from './audience-notes.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
+import type { TypeMetrics } from '../../stats/stats-types.ts';
+import type { GroupFacts } from '../aggregate/summary-facts.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+import { formatCount, formatPercent } from '../../stats/units.ts';
+
+const FRACTION_MIN = 0.01;
+
+/** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */
+function unexpectedNotes(aggregate: Aggregate, group: string): string[] {
+  const metric = 'h323_unexpected';
+  const kinds = tagValuesOf(aggregate, metric, 'kind', { group })
+    .sort()
+    .flatMap((kind) => {
+      const found = selectMetric(aggregate, metric, { group, kind });
+      return found?.kind === 'counter' ? `${kind} ${formatCount(found.sum)}` : [];
+    });
+  return kinds.length === 0 ? [] : [`${metric}: ${kinds.join(', ')} (${group})`];
+}
+
+export function runNotesOf(
+  aggregate: Aggregate,
+  groups: readonly Pick<GroupFacts, 'group' | 'type'>[],
+  types: readonly TypeMetrics[],
+  thresholds: readonly Pick<Threshold, 'metric'>[],
+): string[] {
+  const hasChecksThreshold = thresholds.some(({ metric }) => metric === METRIC.checks);
+  return groups.flatMap(({ group, type }) => {
+    const checks = selectMetric(aggregate, METRIC.checks, { group });
+    const failedFraction = checks?.kind === 'rate' && !hasChecksThreshold ? (checks.total - checks.pass) / Math.max(1, checks.total) : 0;
+    const sum = (metric: string): number => {
+      const found = selectMetric(aggregate, metric, { group });
+      return found?.kind === 'counter' ? found.sum : 0;
+    };
+    const metrics = types.find((one) => one.type === type)?.metrics ?? [];
+    const ofType = metrics.flatMap(({ name, remark }) => {
+      if (remark === undefined) return [];
+      const fraction = sum(name) / Math.max(1, sum(remark.of));
+      const [reason] = tagValuesOf(aggregate, name, 'reason', { group }).sort();
+      const text = reason === undefined ? remark.text : `${remark.text}: ${reason}`;
+      return fraction > FRACTION_MIN ? [`${formatPercent(fraction)} of the ${text} (${group})`] : [];
+    });
+    const ofChecks = `${formatPercent(failedFraction)} of the checks failed, but no threshold covers them (${group})`;
+    return [
+      ...redirectNotes(aggregate, group),
+      ...audienceNotes(aggregate, group),
+      ...(failedFraction > 0 ? [ofChecks] : []),
+      ...ofType,
+      ...unexpectedNotes(aggregate, group),
+    ];
+  });
+}

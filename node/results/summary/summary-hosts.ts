@@ -1,0 +1,40 @@
+// Builds the summary and timeline data for the hosts that scouts monitored.
+
+import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, secondsReported, sortedTracks } from '../aggregate/host-tracks.ts';
+import type { HostColumn, HostSummary } from '../schemas/impact-types.ts';
+import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+
+const CHARTED =
+  /^(host_(cpu|memory|pressure|cgroup_(cpu|memory)|net_(in|out)|disk_(busy|used)|exporter_(value|count)|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
+/** More chart lines than this are unreadable, and all of them are sent to the console. */
+const HOSTS_CHARTED_MAX = 24;
+
+export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: SummaryFacts): HostSummary[] {
+  if (t0SwarmMs === null || endSwarmMs === null) return [];
+  const starts = [...all.points.keys()].map((key) => key * all.stepMs).filter((atMs) => atMs + all.stepMs > t0SwarmMs && atMs < endSwarmMs);
+  return [...Map.groupBy(sortedTracks(all), ({ host }) => host)].map(([host, tracks]) => {
+    const scouts = nodes.filter(({ isScout, labels }) => isScout === true && labels.host === host);
+    const figures = tracks.flatMap((track) => {
+      const { service, metric, unit, kind } = track;
+      const mean = meanOfTrack(all, track, t0SwarmMs, endSwarmMs);
+      if (mean === null || metric === SCOUT_WINDOWS_TRACK) return [];
+      const max = Math.max(...starts.map((atMs) => meanOfTrack(all, track, atMs, atMs + all.stepMs) ?? 0));
+      return [{ service, metric, unit, kind, mean, max }];
+    });
+    const isLost = scouts.length > 0 && scouts.every(({ state }) => state === 'lost');
+    return { host, labels: scouts[0]?.labels ?? { host }, isLost, seconds: secondsReported(all, host, t0SwarmMs, endSwarmMs), figures };
+  });
+}
+
+/** Returns the host metrics at these points of the load's timeline. */
+export function hostColumns(all: HostTracks, keys: readonly number[], stepMs: number): HostColumn[] {
+  const charted = sortedTracks(all).filter(({ metric }) => CHARTED.test(metric));
+  const byHost = [...Map.groupBy(charted, ({ host }) => host).values()];
+  return byHost
+    .slice(0, HOSTS_CHARTED_MAX)
+    .flat()
+    .map((track) => {
+      const { slot: _, ...figure } = track;
+      return { ...figure, values: keys.map((key) => meanOfTrack(all, track, key * stepMs, (key + 1) * stepMs)) };
+    });
+}

@@ -1,0 +1,59 @@
+// The WebRTC part of a summary: the worst pairs, and whether protocol-level participants measured the same as real
+// browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
+// verdict.
+
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { createHistogram, mergeHistograms, valueAtPercentile } from '../../stats/histogram.ts';
+import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { GroupFacts } from '../aggregate/summary-facts.ts';
+import type { BrowserComparison, WebrtcSummary } from '../schemas/summary-types.ts';
+
+/** Allowed difference: `absolute`, or the `relative` fraction of the browsers' value if that is larger. */
+const TOLERANCES: readonly { metric: string; unit: MetricUnit; absolute: number; relative: number }[] = [
+  { metric: 'webrtc_mos', unit: 'mos', absolute: 0.3, relative: 0 },
+  { metric: 'webrtc_video_score', unit: 'mos', absolute: 0.5, relative: 0 },
+  { metric: 'webrtc_frozen', unit: 'percent', absolute: 0.02, relative: 0.5 },
+  { metric: 'webrtc_lost', unit: 'percent', absolute: 0.01, relative: 0.5 },
+  { metric: 'webrtc_frame_rate', unit: 'count', absolute: 2, relative: 0.25 },
+  { metric: 'webrtc_frame_height', unit: 'count', absolute: 0, relative: 0.25 },
+  { metric: 'webrtc_rtt', unit: 'ms', absolute: 20, relative: 0.5 },
+  { metric: 'webrtc_first_key_frame', unit: 'ms', absolute: 500, relative: 0.5 },
+];
+/** The median of fewer samples is mostly noise. */
+const SAMPLES_MIN = 3;
+
+/** Returns the median of a trend, or the value of a rate. */
+function statisticOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
+  const histogram = createHistogram();
+  let pass = 0;
+  let total = 0;
+  for (const totals of aggregate.series.values()) {
+    if (totals.metric !== metric || !groups.has(totals.tags.group)) continue;
+    if (totals.kind === 'trend') mergeHistograms(histogram, totals.histogram);
+    if (totals.kind !== 'rate') continue;
+    pass += totals.pass;
+    total += totals.total;
+  }
+  if (total > 0) return pass / total;
+  return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
+}
+
+/** Returns null if there is nothing to report. */
+export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
+  const groupsOf = (wanted: string): Set<string> => new Set(groups.filter(({ type }) => type === wanted).map(({ group }) => group));
+  const besideBrowsers = TOLERANCES.flatMap(({ metric, unit, absolute, relative }): BrowserComparison[] => {
+    const browsers = statisticOf(aggregate, metric, groupsOf('browser'));
+    const light = statisticOf(aggregate, metric, groupsOf('webrtc'));
+    if (browsers === null || light === null) return [];
+    const differenceMax = Math.max(absolute, relative * browsers);
+    return [{ metric, unit, browsers, light, differenceMax, isAlike: Math.abs(light - browsers) <= differenceMax }];
+  });
+  return aggregate.worstPairs.length + besideBrowsers.length === 0 ? null : { worstPairs: [...aggregate.worstPairs], besideBrowsers };
+}
+
+export function browserNotes(webrtc: WebrtcSummary | null): string[] {
+  const differing = webrtc?.besideBrowsers.filter(({ isAlike }) => !isAlike).map(({ metric }) => metric) ?? [];
+  return differing.length === 0
+    ? []
+    : [`results of the simulated WebRTC participants are unreliable: real browsers differ in ${differing.join(', ')}`];
+}

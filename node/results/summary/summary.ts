@@ -1,0 +1,346 @@
+// Builds a run's summary from the aggregate and the run's metadata. It only selects and computes: verdict.ts decides
+// the verdict, and the Scoreboard does the layout. The result is deterministic for the same windows and metadata, so
+// `report` can rebuild it from a run folder.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
+import { noteMetAtEnd } from './breaches.ts';
+import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { measureInjections } from '../impact/measure.ts';
+import { attributeOutage, faultReasons, plannedLossesOf } from '../impact/reasons.ts';
+import { faultsSummary } from '../impact/summary-faults.ts';
+import { incidentEvents } from '../aggregate/incidents.ts';
+import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
+import { scaleCommandsText } from './scale-command-text.ts';
+import { outagesOf } from '../aggregate/outages.ts';
+import { runNotesOf } from './run-notes.ts';
+import { requestsOf } from './request-rows.ts';
+import { spendingOf } from '../aggregate/spending.ts';
+import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
+import { hostsSummary } from './summary-hosts.ts';
+import { categoriesOf } from './summary-metrics.ts';
+import { locationsSummary } from './summary-locations.ts';
+import {
+  type EventSummary,
+  type GroupSummary,
+  type IntegritySummary,
+  type LoadSummary,
+  type NodeSummary,
+  SUMMARY_VERSION,
+  type Summary,
+  type ThresholdResult,
+} from '../schemas/summary-types.ts';
+import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
+import { mostFrequentTaintCause } from '../schemas/taint-causes.ts';
+import { evaluateThresholds } from './threshold-eval.ts';
+import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
+
+/** Number of samples in the small load chart. */
+const CURVE_SAMPLES = 60;
+/** Maximum number of causes listed. The totals include all causes. */
+const CAUSES_SHOWN = 100;
+
+const durationOf = ({ t0SwarmMs, endSwarmMs }: SummaryFacts): number =>
+  t0SwarmMs === null || endSwarmMs === null ? 0 : Math.max(0, endSwarmMs - t0SwarmMs);
+
+function peak(aggregate: Aggregate, metric: string, group?: string): number {
+  const selected = selectMetric(aggregate, metric, group === undefined ? {} : { group });
+  return selected?.kind === 'gauge' ? selected.max : 0;
+}
+
+function groupSummary(aggregate: Aggregate, { livesUnseen: _, livesLostOnPurpose: __, ...facts }: GroupFacts): GroupSummary {
+  const counted = aggregate.groups.get(facts.group) ?? { started: 0, finished: 0, failed: 0 };
+  return {
+    ...facts,
+    started: counted.started,
+    finished: counted.finished,
+    failed: counted.failed,
+    ownedPeak: peak(aggregate, METRIC.planned, facts.group),
+    activePeak: peak(aggregate, METRIC.active, facts.group),
+  };
+}
+
+function loadSummary(aggregate: Aggregate, facts: SummaryFacts): LoadSummary {
+  const groups = facts.groups.map((group) => groupSummary(aggregate, group));
+  const sum = (field: 'livesDue' | 'started' | 'finished' | 'failed'): number => groups.reduce((total, group) => total + group[field], 0);
+  // As for the groups, only the plan up to the end counts, so a run that stopped early is not compared with load that
+  // it never reached.
+  const { total: curve, stepMs } = facts.plannedCurve;
+  const planned = facts.t0SwarmMs === null || stepMs === 0 ? [] : curve.slice(0, Math.floor(durationOf(facts) / stepMs) + 1);
+  const peaks = groups.map(({ activePeakPlanned }) => activePeakPlanned);
+  const plannedPeak = planned.length > 0 ? Math.max(...planned, ...peaks) : peaks.reduce((total, peak) => total + peak, 0);
+  return {
+    groups,
+    total: {
+      group: 'all',
+      type: '',
+      livesDue: sum('livesDue'),
+      started: sum('started'),
+      finished: sum('finished'),
+      failed: sum('failed'),
+      activePeakPlanned: plannedPeak,
+      ownedPeak: peak(aggregate, METRIC.planned),
+      activePeak: peak(aggregate, METRIC.active),
+    },
+    curve: loadCurve(aggregate, facts),
+    meetingsPlanned: facts.meetingsPlanned,
+    meetingsProvisioned: facts.meetingsProvisioned,
+  };
+}
+
+/** Samples the planned and the delivered load at the same times over the run's planned duration. */
+function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curve'] {
+  const { timeline } = aggregate;
+  const lengthMs = Math.max(durationOf(facts), facts.plannedDurationMs);
+  if (facts.t0SwarmMs === null || lengthMs === 0) return { stepMs: 0, planned: [], active: [] };
+  const stepMs = lengthMs / CURVE_SAMPLES;
+  const active: number[] = [];
+  const planned: number[] = [];
+  for (let sample = 0; sample < CURVE_SAMPLES; sample++) {
+    const atMs = (sample + 0.5) * stepMs;
+    const point = timeline.points.get(Math.floor((facts.t0SwarmMs + atMs) / (1000 * timeline.stepS)));
+    let activeMs = 0;
+    for (const load of point?.load.values() ?? []) activeMs += load.activeMs;
+    active.push(Math.round(activeMs / (1000 * timeline.stepS)));
+    const { total, stepMs: plannedStepMs } = facts.plannedCurve;
+    planned.push(total[Math.min(total.length - 1, Math.round(atMs / Math.max(1, plannedStepMs)))] ?? 0);
+  }
+  return { stepMs, planned, active };
+}
+
+function nodeSummary(aggregate: Aggregate, facts: NodeFacts): NodeSummary {
+  const totals = aggregate.nodes.get(facts.node);
+  const { windowLast: _windowLast, lostAtSwarmMs: _lostAtSwarmMs, ...shown } = facts;
+  return {
+    ...shown,
+    windows: totals?.windows ?? 0,
+    windowsTainted: totals?.taintedWindows ?? 0,
+    started: totals?.started ?? null,
+    cpuCoresMean: totals === undefined || totals.windows === 0 ? 0 : totals.cpuMillicoresSum / 1000 / totals.windows,
+    cpuCoresMax: totals?.worst.cpuCores ?? 0,
+    memoryMbMax: totals?.worst.memoryMb ?? 0,
+    loopDelayMsMax: totals?.worst.loopDelayMs ?? 0,
+    latenessMsP99Max: totals?.worst.latenessMs ?? 0,
+    socketDrops: totals?.worst.socketDrops ?? 0,
+  };
+}
+
+function integritySummary(aggregate: Aggregate, facts: SummaryFacts, gaps: readonly WindowGap[]): IntegritySummary {
+  const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
+  const counter = (metric: string): number => {
+    const selected = selectMetric(aggregate, metric, {});
+    return selected?.kind === 'counter' ? selected.sum : 0;
+  };
+  let windows = 0;
+  for (const totals of aggregate.nodes.values()) if (!totals.isScout) windows += totals.windows;
+  return {
+    windows,
+    duplicates: aggregate.duplicates,
+    windowsTainted: aggregate.taintedCount,
+    taintedShare: taintedRatio(aggregate),
+    taintedReasons: Object.fromEntries([...aggregate.taintedReasons].sort(([left], [right]) => (left < right ? -1 : 1))),
+    gaps: gaps.map((gap) => ({ ...gap, name: names.get(gap.node) ?? gap.node })),
+    discardedWindows: aggregate.discarded.windows,
+    discardedStarted: aggregate.discarded.started,
+    overflow: {
+      series: counter(METRIC.seriesOverflow) + aggregate.seriesOverflowed,
+      errors: counter(METRIC.errorOverflow),
+      outOfRange: counter(METRIC.outOfRange),
+      timeline: aggregate.timeline.rollupsRefused + (aggregate.hosts?.refused ?? 0),
+    },
+    startSkewMsP99: facts.startSkewMsP99,
+  };
+}
+
+function errorsSummary(aggregate: Aggregate): Summary['errors'] {
+  const causes = [...aggregate.errors.values()].sort(
+    (left, right) =>
+      right.count - left.count || (`${left.side} ${left.group} ${left.cause}` < `${right.side} ${right.group} ${right.cause}` ? -1 : 1),
+  );
+  const total = (side: string): number => causes.reduce((sum, cause) => sum + (cause.side === side ? cause.count : 0), 0);
+  return { targetTotal: total('target'), generatorTotal: total('generator'), causes: causes.slice(0, CAUSES_SHOWN) };
+}
+
+function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: readonly ThresholdResult[]): EventSummary[] {
+  const origin = facts.t0SwarmMs ?? facts.events[0]?.atSwarmMs ?? 0;
+  const endSwarmMs = facts.endSwarmMs ?? origin;
+  const underLoad = mishaps.filter(({ atMs }) => atMs > origin && atMs <= endSwarmMs);
+  const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
+  const met = noteMetAtEnd(facts.events, thresholds).map((note) => ({ ...note, atSwarmMs: endSwarmMs }));
+  return [...facts.events, ...incidentEvents(underLoad, names), ...met]
+    .sort((left, right) => left.atSwarmMs - right.atSwarmMs)
+    .map(({ atSwarmMs, level, text, kind, spans }) => ({
+      atMs: Math.round(atSwarmMs - origin),
+      level,
+      text,
+      ...(kind === undefined ? {} : { kind }),
+      ...(spans === undefined ? {} : { spans }),
+    }));
+}
+
+interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
+  readonly livesUnseen: number;
+  readonly livesLostOnPurpose: number;
+  /** Includes the load that faults removed deliberately. */
+  readonly missingShare: number;
+}
+
+function groupVerdictFacts(
+  aggregate: Aggregate,
+  group: GroupSummary,
+  { livesUnseen, livesLostOnPurpose, missing, outages, missingShare }: GroupGaps,
+): GroupVerdictFacts {
+  const errors = [...aggregate.errors.values()].filter((error) => error.group === group.group);
+  const worst = likelyJoinError(errors);
+  const total = errors.reduce((sum, { count }) => sum + count, 0);
+  const targetErrors = errors.reduce((sum, { side, count }) => sum + (side === 'target' ? count : 0), 0);
+  return {
+    group: group.group,
+    type: group.type,
+    livesDue: group.livesDue,
+    livesStarted: Math.min(group.started, group.livesDue - livesUnseen),
+    livesFinished: group.finished,
+    livesFailed: group.failed,
+    ...(targetErrors < total ? { targetErrors } : {}),
+    activePeakPlanned: group.activePeakPlanned,
+    missing,
+    lostOnPurposeShare: Math.max(missingShare - (missing?.share ?? 0), livesLostOnPurpose / Math.max(1, group.livesDue)),
+    outages,
+    unanswered: errors.find(({ cause }) => cause === UNANSWERED)?.count ?? 0,
+    errorSummary: worst === null ? '' : diagnosisText(worst, total),
+  };
+}
+
+/** Counts the seconds missing from surviving nodes (a broken guarantee) and from lost nodes or workers (a reported gap). */
+function missingOf(gaps: readonly WindowGap[], lost: ReadonlySet<NodeId>): { windowsMissing: number; lostSeconds: number | null } {
+  let windowsMissing = 0;
+  let lostSeconds: number | null = 0;
+  for (const { node, seconds, isPart } of gaps) {
+    if (!lost.has(node) && !isPart) windowsMissing += seconds ?? 0;
+    else lostSeconds = lostSeconds === null || seconds === null ? null : lostSeconds + seconds;
+  }
+  return { windowsMissing, lostSeconds };
+}
+
+function loadGaps(aggregate: Aggregate, facts: SummaryFacts): WindowGap[] {
+  const windowLast = Object.fromEntries(facts.nodes.map(({ node, windowLast }) => [node, windowLast]));
+  // A lost node sent nothing after its `down`, or at the latest after the end of the run.
+  const lostAtSwarmMs = new Map<NodeId, number>();
+  for (const { node, state, lostAtSwarmMs: atMs } of facts.nodes) {
+    const latestMs = atMs ?? facts.endSwarmMs;
+    if (state === 'lost' && latestMs !== null) lostAtSwarmMs.set(node, latestMs);
+  }
+  const roles = new Map(facts.nodes.map(({ node, role }) => [node, role]));
+  const reported = new Set(facts.missing.map(({ node }) => node));
+  // Only nodes with load record measurements. The coordinator does not wait for a node that joined too late to get any.
+  const hasLoad = (node: NodeId): boolean => {
+    const totals = aggregate.nodes.get(node);
+    if (totals?.isScout === true) return false;
+    return roles.has(node) ? roles.get(node) !== 'witness' : reported.has(node) || (totals?.loadWindows ?? 0) > 0;
+  };
+  return gapsOf(aggregate, { windowLast, missing: facts.missing, lostAtSwarmMs, t0SwarmMs: facts.t0SwarmMs }).filter(({ node }) =>
+    hasLoad(node),
+  );
+}
+
+function runSummary(facts: SummaryFacts): Summary['run'] {
+  return {
+    runId: facts.runId,
+    scenario: facts.scenario,
+    ...(facts.targets === undefined ? {} : { targets: facts.targets }),
+    version: facts.version,
+    planHash: facts.planHash,
+    tags: facts.tags,
+    startedWallMs: facts.startedWallMs,
+    durationMs: durationOf(facts),
+    plannedDurationMs: facts.plannedDurationMs,
+    end: facts.end,
+    endMessage: facts.endMessage,
+    ...(facts.madeAloneBy === undefined ? {} : { madeAloneBy: facts.madeAloneBy }),
+  };
+}
+
+/** `hasClockProblems` means that some windows were found to have invalid times. */
+export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockProblems = false): Summary {
+  const durationMs = durationOf(facts);
+  const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];
+  const measured = measureInjections(aggregate, facts);
+  const faults = faultsSummary(facts, measured, aggregate.timeline.stepS * 1000);
+  const thresholds = evaluateThresholds(aggregate, facts.thresholds, { elapsedMs: durationMs, metrics, measured });
+  const load = loadSummary(aggregate, facts);
+  const gaps = loadGaps(aggregate, facts);
+  const integrity = integritySummary(aggregate, facts, gaps);
+  const errors = errorsSummary(aggregate);
+  const losses = plannedLossesOf(facts);
+  const missing = missingLoad(aggregate, facts, losses);
+  const allMissing = losses.length === 0 ? missing : missingLoad(aggregate, facts);
+  const outages = outagesOf(aggregate, facts);
+  const lost = new Set(facts.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
+  const lostLoad = facts.nodes.filter(
+    ({ node, role, state }) => role === 'load' && state === 'lost' && !losses.some((loss) => loss.node === node),
+  );
+  const webrtc = webrtcSummary(aggregate, facts.groups);
+  const verdict = computeVerdict({
+    end: facts.end,
+    endMessage: facts.endMessage,
+    endCause: facts.endCause,
+    madeAloneBy: facts.madeAloneBy,
+    piecedFrom: facts.piecedFrom,
+    thresholds,
+    groups: load.groups.map((group, index) =>
+      groupVerdictFacts(aggregate, group, {
+        livesUnseen: facts.groups[index]?.livesUnseen ?? 0,
+        livesLostOnPurpose: facts.groups[index]?.livesLostOnPurpose ?? 0,
+        missing: missing.get(group.group) ?? null,
+        missingShare: allMissing.get(group.group)?.share ?? 0,
+        outages: outages.get(group.group)?.map((outage) => attributeOutage(outage, faults)) ?? [],
+      }),
+    ),
+    onNodeLoss: facts.onNodeLoss,
+    nodesLoad: facts.nodes.filter(({ role }) => role === 'load').length,
+    nodesLost: lostLoad.length,
+    nodesLostUnderLoad: lostLoad.filter(({ lostAtSwarmMs: atMs }) => (atMs ?? facts.endSwarmMs ?? 0) < (facts.endSwarmMs ?? 0)).length,
+    hasNodeDied: hasDiedUnderLoad(aggregate, lostLoad, facts.endSwarmMs),
+    windows: integrity.windows,
+    taintedShare: integrity.taintedShare,
+    taintCause: mostFrequentTaintCause(integrity.taintedReasons),
+    ...missingOf(gaps, lost),
+    hasInseparableClaims: aggregate.discarded.merged !== undefined || facts.hasMisjudgedClaims === true,
+    isLoadUnknown: hasClockProblems || hasGapsOnSurvivors(gaps, facts.nodes),
+    contractBreaks: facts.contractBreaks,
+    generatorErrors: errors.generatorTotal,
+    generatorErrorSummary: errors.causes
+      .filter(({ side }) => side === 'generator')
+      .slice(0, 3)
+      .map(generatorErrorText)
+      .join('; '),
+    teardownFailures: facts.teardownFailures,
+    faultsNotReverted: facts.faultsNotReverted,
+    faults: faultReasons(facts, faults),
+    hasSteady: faults?.plays.some(({ settled }) => settled !== null) ?? false,
+    orders: scaleCommandsText(facts.orders ?? [], durationMs),
+    remarks: [...browserNotes(webrtc), ...runNotesOf(aggregate, facts.groups, facts.types, facts.thresholds)],
+  });
+  const requests = requestsOf(aggregate, facts.types, durationMs);
+  return {
+    summaryVersion: SUMMARY_VERSION,
+    run: runSummary(facts),
+    verdict,
+    thresholds,
+    load,
+    categories: categoriesOf(aggregate, facts.types, durationMs),
+    errors,
+    nodes: facts.nodes.map((node) => nodeSummary(aggregate, node)),
+    places: locationsSummary(aggregate.places, facts.nodes, facts.types, durationMs),
+    events: eventsOf(aggregate, facts, thresholds),
+    integrity,
+    spending: spendingOf(aggregate, facts.costUsdMax ?? null),
+    files: facts.files,
+    ...(requests === null ? {} : { requests }),
+    ...(webrtc === null ? {} : { webrtc }),
+    ...(faults === null ? {} : { faults }),
+    ...(aggregate.hosts === null ? {} : { hosts: hostsSummary(aggregate.hosts, facts) }),
+  };
+}

@@ -1,0 +1,155 @@
+// Evaluates thresholds against the aggregate. Percentiles come from the merged histogram of all matching series, never
+// from an average, and a counter's `rate` is its sum per second of the run, as in k6.
+//
+// A trend, rate or gauge without samples fails at the end, because a run that measured nothing proves nothing (k6
+// treats an empty trend as 0 and lets `p(95)<200` pass). A counter without samples is 0. Missing samples never abort a
+// run in progress.
+
+import { unreachable } from '../../base/assert.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
+import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
+import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import type { MeasuredInjection } from '../impact/measure.ts';
+import { faultSamples } from '../impact/samples.ts';
+import { effectiveLimit } from '../../stats/percent-limit.ts';
+import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
+import type { ThresholdResult } from '../schemas/summary-types.ts';
+import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
+
+export interface ThresholdContext {
+  /** Time for which the load has run since T0. */
+  readonly elapsedMs: number;
+  readonly metrics: readonly MetricDeclaration[];
+  /** The measured impact of faults. Omitted while the run is in progress. */
+  readonly measured?: readonly MeasuredInjection[];
+}
+
+/** A scenario's metric with the same name takes precedence. */
+const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((each) => [each.name, each]));
+
+function trendValue(selected: Extract<SelectedValues, { kind: 'trend' }>, aggregation: Aggregation): number | null {
+  const { histogram } = selected;
+  if (aggregation.name === 'count') return histogram.count;
+  if (histogram.count === 0) return null;
+  switch (aggregation.name) {
+    case 'p':
+      return valueAtPercentile(histogram, aggregation.percentile);
+    case 'med':
+      return valueAtPercentile(histogram, 50);
+    case 'avg':
+      return histogram.sumUnits / histogram.count / UNITS_PER_VALUE;
+    case 'min':
+      return histogram.minUnits / UNITS_PER_VALUE;
+    case 'max':
+      return histogram.maxUnits / UNITS_PER_VALUE;
+    case 'rate':
+    case 'value':
+      return null;
+  }
+}
+
+/** Returns the value of an aggregation. Returns null without samples, or for a combination that validation rejects before the run. */
+export function observedValue(selected: SelectedValues | null, aggregation: Aggregation, elapsedMs: number): number | null {
+  if (selected === null) return null;
+  switch (selected.kind) {
+    case 'trend':
+      return trendValue(selected, aggregation);
+    case 'counter':
+      if (aggregation.name === 'count') return selected.sum;
+      return aggregation.name === 'rate' ? (elapsedMs > 0 ? selected.sum / (elapsedMs / 1000) : 0) : null;
+    case 'rate':
+      return aggregation.name === 'rate' && selected.total > 0 ? selected.pass / selected.total : null;
+    case 'gauge':
+      return aggregation.name === 'value' || aggregation.name === 'min' || aggregation.name === 'max' ? selected[aggregation.name] : null;
+    default:
+      return unreachable(selected);
+  }
+}
+
+function evaluateOne(aggregate: Aggregate, threshold: Threshold, context: ThresholdContext): ThresholdResult {
+  const declared = metricsNamed(threshold.metric, context.metrics)[0] ?? OTHER_METRICS.get(threshold.metric);
+  const { operator } = threshold;
+  if (declared !== undefined && FAULT_METRICS.includes(declared)) {
+    const samples = faultSamples(context.measured, threshold);
+    if (!('why' in samples)) return resultOf(threshold, declared, samples, context);
+    const stateIfInfinite = satisfiesThreshold(operator, Number.POSITIVE_INFINITY, threshold.limit) ? 'pass' : 'fail';
+    return {
+      ...resultOf(threshold, declared, null, context),
+      state: samples.kind === 'endless' ? stateIfInfinite : 'no-samples',
+      why: samples.why,
+    };
+  }
+  const { metric, tags, nodeLabels, selectorText } = threshold;
+  const labeled = aggregate.byLabels?.get(selectorText);
+  // A misspelled region must not pass as a count of 0.
+  if (nodeLabels !== undefined && labeled === undefined)
+    return { ...resultOf(threshold, declared, null, context), why: 'no node with these labels had load' };
+  const found =
+    nodeLabels === undefined
+      ? selectMetric(aggregate, metric, tags, recordedNames(metric, context.metrics))
+      : mergeSeriesTotals(aggregate, labeled ? [labeled] : []);
+  // Without scout data, a host counter is unknown, not zero.
+  const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
+  return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), context);
+}
+
+function resultOf(
+  threshold: Threshold,
+  declared: MetricDeclaration | undefined,
+  selected: SelectedValues | null,
+  { elapsedMs }: ThresholdContext,
+): ThresholdResult {
+  const observed = observedValue(selected, threshold.aggregation, elapsedMs);
+  const observedMax = observedValue(selected, { name: 'max' }, elapsedMs) ?? observed;
+  const unit = unitOf(declared, threshold.aggregation);
+  const limit = declared === undefined ? threshold.limit : effectiveLimit(declared, threshold, observedMax);
+  const state = observed === null ? 'no-samples' : satisfiesThreshold(threshold.operator, observed, limit) ? 'pass' : 'fail';
+  return {
+    selector: threshold.selectorText,
+    expression: threshold.expressionText,
+    unit,
+    observed,
+    limit,
+    state,
+    abortOnFail: threshold.abortOnFail,
+  };
+}
+
+function unitOf(declared: MetricDeclaration | undefined, aggregation: Aggregation): MetricUnit {
+  if (declared?.kind === 'rate') return 'percent';
+  return aggregation.name === 'count' && declared?.kind === 'trend' ? 'count' : (declared?.unit ?? 'count');
+}
+
+/** Evaluates all thresholds, in the scenario's order. */
+export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
+  return thresholds.map((threshold) => evaluateOne(aggregate, threshold, context));
+}
+
+/** A value that only grows may still reach its lower limit, so it does not fail before the end. */
+function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: ThresholdResult): boolean {
+  return state === 'fail' && (aggregation.name === 'count' || aggregation.name === 'max') && observed !== null && observed < limit;
+}
+
+/** Returns the results that can already be decided while the load is running. */
+export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Threshold[], context: ThresholdContext): ThresholdResult[] {
+  return thresholds.flatMap((threshold) => {
+    const result = evaluateOne(aggregate, threshold, context);
+    return mayYetBeMet(threshold, result) ? [] : [result];
+  });
+}
+
+/**
+ * Returns the first threshold that aborts the run: it is crossed, has abortOnFail, and its delay has passed. The
+ * coordinator calls this once per second.
+ */
+export function abortingThreshold(
+  aggregate: Aggregate,
+  thresholds: readonly Threshold[],
+  context: ThresholdContext,
+): ThresholdResult | null {
+  const due = thresholds.filter(({ abortOnFail, delayAbortEvalMs }) => abortOnFail && context.elapsedMs >= delayAbortEvalMs);
+  return evaluateSettled(aggregate, due, context).find(({ state }) => state === 'fail') ?? null;
+}

@@ -1,0 +1,221 @@
+// Computes a scenario's trend from the summaries of its runs: selects the comparable runs, extracts their metrics, and
+// finds step changes and drifts (steps.ts, drift.ts). The newest valid run defines the plan. Runs that failed their
+// thresholds are included, because they are what the analysis looks for.
+
+import type { ExitName } from '../../base/errors.ts';
+import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
+import { sum } from '../../stats/numbers.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+import { formatDuration } from '../../stats/units.ts';
+import { fitTrendModel, Z_95 } from './drift.ts';
+import type { ExcludedRun, Trend, TrendChange, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
+
+export interface FoundRun {
+  readonly where: string;
+  readonly summary: Summary;
+  /** Submission time, which orders the run if it never started. */
+  readonly orderedWallMs?: number;
+}
+
+/** A run without a readable summary, with whatever else is known about it. */
+export interface UnreadRun extends ExcludedRun {
+  readonly orderedWallMs?: number;
+  readonly scenario?: string;
+}
+
+export interface TrendInit {
+  /** The runs of one scenario, in any order. */
+  readonly found: readonly FoundRun[];
+  readonly unreadable: readonly UnreadRun[];
+  readonly isSamePlan: (one: Summary, other: Summary) => boolean;
+  /** Minimum change to report, as a fraction. */
+  readonly stepMin: number;
+  readonly runsMax: number;
+  readonly keepsTainted: boolean;
+}
+
+const METHOD =
+  "E-divisive means proposes steps and Student's t-test keeps them, as in Apache Otava, here on logarithms. A p-value is " +
+  'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step. A drift is told ' +
+  'where the Mann-Kendall test finds one, and its Theil-Sen line fits the runs better than steps do.';
+/** Minimum samples for a percentile. With fewer, it is just one slow response. */
+const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
+
+function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
+  if (run.startedWallMs === null) return 'it never started';
+  if (run.end !== 'completed') return `ended early: ${run.end} after ${formatDuration(run.durationMs)}`;
+  const taint = verdict.reasons.find(({ level }) => level === 'taint');
+  return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
+}
+
+type MetricSample = Omit<TrendMetric, 'values' | 'wholes'> & { readonly value: number | null; readonly whole?: number };
+
+function* metricReadings(summary: Summary): Generator<MetricSample> {
+  const of = 'metric';
+  for (const { metric, unit, better, values: whole, groups } of watchedMetrics(summary)) {
+    for (const { group, values } of [{ group: null, values: whole }, ...groups]) {
+      const groupSuffix = group === null ? '' : ` of ${group}`;
+      if (values.kind === 'rate')
+        yield { what: `${metric}${groupSuffix}`, of, unit: 'percent', better, value: values.pass / values.total, whole: values.total };
+      if (values.kind !== 'trend') continue;
+      if (values.count >= SAMPLES_MIN.p50) yield { what: `${metric} p50${groupSuffix}`, of, unit, better, value: values.p50 };
+      const [tail, value = null] = better === 'less' ? ['p95', values.p95] : ['p5', values.low?.p5];
+      if (values.count >= SAMPLES_MIN.p95) yield { what: `${metric} ${tail}${groupSuffix}`, of, unit, better, value };
+    }
+  }
+  for (const { metric, tags, values } of summary.categories.flatMap(({ metrics }) => metrics))
+    if (isThroughput(metric) && Object.keys(tags).length === 0 && 'ratePerS' in values)
+      yield { what: throughputName(metric), of, unit: 'count', better: 'more', value: values.ratePerS };
+  const seconds = summary.run.durationMs / 1000;
+  yield { what: 'errors/s', of, unit: 'count', better: 'less', value: summary.errors.targetTotal / seconds, whole: seconds };
+}
+
+function* requestReadings({ requests }: Summary): Generator<MetricSample> {
+  const rows = (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
+  for (const row of rows) {
+    const name = rows.some((other) => other !== row && other.name === row.name) ? `${row.name} (${row.type})` : row.name;
+    for (const key of ['p50', 'p95'] as const)
+      if (row.count >= SAMPLES_MIN[key]) yield { what: `${name} ${key}`, of: 'request', unit: 'ms', better: 'less', value: row[key] };
+    const whole = row.judged ?? row.count;
+    yield { what: `${name} failed`, of: 'request', unit: 'percent', better: 'less', value: row.failed / whole, whole };
+  }
+}
+
+/** Throws if the summary is incomplete. */
+export const readingsOf = (summary: Summary): MetricSample[] =>
+  [...metricReadings(summary), ...requestReadings(summary)].filter(({ value }) => Number.isFinite(value));
+
+/** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
+function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
+  const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
+  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...figure }) => ({
+    ...figure,
+    values: all.map((readings) => readings.get(figure.what)?.value ?? null),
+    ...(whole === undefined ? {} : { wholes: all.map((readings) => readings.get(figure.what)?.whole ?? 0) }),
+  }));
+}
+
+type Sized<Change> = Change & { readonly size: number };
+
+interface Changes {
+  readonly steps: readonly Sized<TrendStep>[];
+  readonly drifts: readonly Sized<TrendDrift>[];
+}
+
+/**
+ * Returns the sampling variance of these runs' level. One event is added, because zero observed events do not imply a
+ * zero rate (Agresti and Caffo, 2000).
+ */
+function countingVariance({ unit, values, wholes }: TrendMetric, runs: readonly number[]): number {
+  if (wholes === undefined) return 0;
+  const whole = sum(runs.map((run) => wholes[run]!));
+  const events = sum(runs.map((run) => values[run]! * wholes[run]!)) + 1;
+  return unit === 'percent' ? (events * (whole + 2 - events)) / (whole + 2) ** 3 : events / whole ** 2;
+}
+
+const isSignificant = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
+
+function changesIn(figure: TrendMetric, metricCount: number, stepMin: number): Changes {
+  const { what, unit, better, values, wholes } = figure;
+  const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
+  const clamp = (value: number): number => Math.min(most, Math.max(0, value));
+  const least = DIFFERENCE_MIN[unit];
+  // A success rate is compared by its failure fraction: checks that drop from 100% to 97% have changed by far more than 3%.
+  const flip = (value: number): number =>
+    unit === 'percent' && better === 'more' && Math.max(...values.map(Number)) <= 1 ? 1 - value : value;
+  const plain = (logarithm: number): number => Number((Math.exp(logarithm) - least).toFixed(9));
+  const isRelevant = (before: number, after: number): boolean =>
+    Math.abs(plain(after) - plain(before)) >= Math.max(least, stepMin * plain(before));
+  const runs = [...values.keys()].filter((run) => values[run] !== null);
+  const logarithms = runs.map((run) => Math.log(flip(values[run]!) + least));
+  const toChange = (change: Pick<TrendChange, 'before' | 'after' | 'p'>, ends: readonly number[], marginMin = 0): Sized<TrendChange> => {
+    const before = clamp(flip(plain(change.before)));
+    const after = clamp(flip(plain(change.after)));
+    const differences = [...ends.map(plain).map(flip), after - marginMin, after + marginMin].map((end) => clamp(end) - before);
+    const interval = [Math.min(...differences), Math.max(...differences)] as const;
+    const isWorse = after > before === (better === 'less');
+    return { what, unit, before, after, interval, p: change.p, isWorse, size: Math.abs(change.after - change.before) };
+  };
+  const { steps: found, drift } = fitTrendModel(logarithms, { metricCount, isRelevant });
+  const isBack = ({ before, after }: Pick<TrendChange, 'before' | 'after'>, level: number): boolean =>
+    (level - before) * (after - before) < 0 || !isRelevant(before, level);
+  const steps = found.map((step, index): Sized<TrendStep> => {
+    const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
+    const levels = [runs.slice(found[index - 1]?.at, step.at), runs.slice(step.at, found[index + 1]?.at)];
+    const marginMin = Z_95 * Math.sqrt(sum(levels.map((level) => countingVariance(figure, level))));
+    return {
+      ...toChange(step, [step.after - step.margin, step.after + step.margin], marginMin),
+      run: runs[step.at]!,
+      runBefore: runs[step.at - 1]!,
+      state: later.some(({ after }) => isBack(step, after)) ? 'undone' : step.at === runs.length - 1 ? 'unconfirmed' : 'stands',
+    };
+  });
+  if (drift === null) return { steps, drifts: [] };
+  const stepped = sum(found.filter(({ at }) => at > drift.from).map(({ before, after }) => after - before));
+  const state = isBack(drift, drift.after + stepped) ? 'undone' : 'stands';
+  return { steps, drifts: [{ ...toChange(drift, drift.interval), fromRun: runs[drift.from]!, toRun: runs[drift.to]!, state }] };
+}
+
+const labeled = (runs: readonly FoundRun[]): TrendRun[] =>
+  runs.map(({ where, summary }) => {
+    const { runId, startedWallMs, tags } = summary.run;
+    const own = Object.entries(tags).filter(([name, value]) => runs.some((other) => other.summary.run.tags[name] !== value));
+    return { where, runId, startedWallMs: startedWallMs ?? 0, tags, label: own.map((tag) => tag.join('=')).join(' ') || `run ${runId}` };
+  });
+
+const startOf = ({ summary, orderedWallMs }: FoundRun): number => summary.run.startedWallMs ?? orderedWallMs ?? 0;
+
+/** Returns the newest run, or undefined if that has no summary. A run with an unknown scenario may belong to this one. */
+function lastOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>): FoundRun | undefined {
+  const last = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
+  if (last === undefined) return undefined;
+  const own = last.summary.run.scenario;
+  return unreadable.some(({ scenario = own, orderedWallMs = 0 }) => scenario === own && orderedWallMs > startOf(last)) ? undefined : last;
+}
+
+export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keepsTainted }: TrendInit): Trend {
+  const once = new Map(found.map((run) => [run.summary.run.runId, run]));
+  const ordered = [...once.values()].sort((left, right) => startOf(left) - startOf(right)).slice(-runsMax);
+  const newest = ordered.findLast(({ summary }) => flawOf(summary, keepsTainted) === null);
+  const leftOut = unreadable.map(({ where, why }) => ({ where, why }));
+  const runs: FoundRun[] = [];
+  for (const run of ordered) {
+    const flaw = flawOf(run.summary, keepsTainted);
+    if (flaw === null && isSamePlan(newest!.summary, run.summary)) runs.push(run);
+    else leftOut.push({ where: run.where, why: flaw ?? 'planned differently from the newest run' });
+  }
+  const figures = metricsOf(runs);
+  const moving = figures.filter(({ values }) => new Set(values).size > 1);
+  const changes = moving.map((figure) => changesIn(figure, moving.length, stepMin));
+  const steps = changes.flatMap((each) => each.steps).filter(isSignificant);
+  const drifts = changes.flatMap((each) => each.drifts);
+  return {
+    trendVersion: 1,
+    scenario: found[0]?.summary.run.scenario ?? '',
+    method: METHOD,
+    runs: labeled(runs),
+    leftOut,
+    isNewestLeftOut: newest === undefined || newest !== lastOf({ found: ordered, unreadable }),
+    figures,
+    steps: steps.sort((left, right) => right.run - left.run || right.size - left.size).map(({ size: _, ...step }) => step),
+    drifts: drifts.sort((left, right) => right.size - left.size).map(({ size: _, ...drift }) => drift),
+  };
+}
+
+/** Returns the regressing steps that persist and began within the last `withinRuns` runs. */
+export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length): TrendStep[] =>
+  steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);
+
+/** Returns the regressing drifts that persist and extend into the last `withinRuns` runs. */
+export const regressingDriftsOf = ({ drifts, runs }: Trend, withinRuns = runs.length): TrendDrift[] =>
+  drifts.filter(({ isWorse, state, toRun }) => isWorse && state !== 'undone' && toRun >= runs.length - withinRuns);
+
+export const hasRegressed = (trend: Trend, withinRuns?: number): boolean =>
+  regressionsOf(trend, withinRuns).length + regressingDriftsOf(trend, withinRuns).length > 0;
+
+/** As with the budgets of `compare`, a newest run that could not be evaluated does not pass, because it may be the worst. */
+export function gateExit(trend: Trend, history: Pick<TrendInit, 'found' | 'unreadable'>, withinRuns: number): ExitName {
+  if (hasRegressed(trend, withinRuns)) return 'thresholdFailed';
+  if (!trend.isNewestLeftOut) return 'pass';
+  return lastOf(history)?.summary.verdict.exit === 'thresholdFailed' ? 'thresholdFailed' : 'generatorOverloaded';
+}

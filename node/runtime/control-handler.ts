@@ -1,0 +1,247 @@
+// Handles a node's control requests (control.ts): its view of the swarm, the coordinator's dashboard and report, logs,
+// and operator commands. Only the coordinator's merged statistics are authoritative, so other nodes forward those
+// requests to it.
+
+import { decode } from '@ipld/dag-cbor';
+import type { Result } from '../base/errors.ts';
+import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
+import { type NodeState, operatorCommandsOf } from '../core/state.ts';
+import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
+import { injectionsOf } from '../faults/scheduler/injections.ts';
+import type { Injection } from '../core/fault-injection.ts';
+import type { ScaleCommand } from '../plan/plan-types.ts';
+import type { LocationLatency } from '../results/aggregate/locations.ts';
+import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
+import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './statistics/collector.ts';
+import type { ControlRequest, ControlResponse } from './control.ts';
+import type { EventNote } from './event-notes.ts';
+
+export interface StatusNode {
+  readonly node: NodeId;
+  readonly name: string;
+  /** Omitted by releases that predate roles, which have only load nodes and witnesses. */
+  readonly role?: NodeRole;
+  /** Whether the node generates load. */
+  readonly load: boolean;
+  readonly voter: boolean;
+  readonly state: 'candidate' | 'live' | 'lost' | 'left';
+  readonly shards: number;
+  readonly cores: number;
+  readonly labels: Readonly<Record<string, string>>;
+  /** Health from its last window that the coordinator has, or null if there is none yet. */
+  readonly health: NodeHealth | null;
+}
+
+export interface StatusView {
+  readonly statusVersion: 1;
+  readonly node: NodeId;
+  readonly swarmId: string;
+  readonly runId: string | null;
+  readonly phase: Phase;
+  readonly nowSwarmMs: number;
+  /** Time since T0, or null until T0 is decided. */
+  readonly sinceT0Ms: number | null;
+  readonly coordinator: NodeId | null;
+  readonly term: number;
+  readonly isCoordinator: boolean;
+  /** How long this node has had no contact with a coordinator. Omitted while it has contact. */
+  readonly silentMs?: number;
+  readonly nodes: readonly StatusNode[];
+  readonly shards: number;
+  readonly shardsOwned: number;
+  readonly board: DashboardView;
+  readonly thresholds: readonly ThresholdResult[];
+  readonly latencyByPlace: readonly LocationLatency[];
+  /** By shard ID: the index of its owner in `nodes` (-1 for none), its epoch, and the index of its group (-1 for meetings). */
+  readonly shardMap: {
+    readonly owners: readonly number[];
+    readonly epochs: readonly number[];
+    readonly groups: readonly number[];
+    /** Moves in the last minute: the shard, its previous owner (index in `nodes`), and how long ago it moved. */
+    readonly moved: readonly { readonly shard: number; readonly from: number; readonly agoMs: number }[];
+  };
+  /** The scale commands so far. */
+  readonly scales: readonly ScaleCommand[];
+  /** Fault injections so far, and the scenario's upcoming ones. Omitted if there are none. */
+  readonly plays?: readonly Injection[];
+  readonly notes: readonly EventNote[];
+  readonly workerPids: readonly number[];
+  /** Counters of bytes, messages, rejections and drops, by name. */
+  readonly counters: Readonly<Record<string, number>>;
+  /** What a node is still waiting for after its run is sealed, or null. */
+  readonly waitingFor: string | null;
+}
+
+/** The response to a `log` request. */
+export interface LogTail {
+  readonly node: NodeId;
+  /** One JSON object per line, with time, level and msg. Any of them may contain untrusted text. */
+  readonly lines: readonly string[];
+}
+
+export interface StatusInit {
+  readonly swarmId: string;
+  readonly state: NodeState;
+  readonly nowMs: number;
+  readonly board: DashboardView;
+  readonly live: LiveFacts;
+  readonly notes: readonly EventNote[];
+  readonly workerPids: readonly number[];
+  readonly counters: Readonly<Record<string, number>>;
+  readonly waitingFor: string | null;
+}
+
+/** Number of most recent notes in a status. The `timeline` response has all retained notes. */
+const NOTES_SHOWN = 50;
+
+/** Adds a warning if there is no coordinator. The node then shows its last known metrics, although the load may have stopped. */
+export function withSilenceWarning(board: DashboardView, silentMs: number): DashboardView {
+  if (silentMs === 0) return board;
+  const text = 'no coordinator with a majority is reachable; these metrics may be out of date';
+  return { ...board, troubles: [{ level: 'error', text }, ...board.troubles] };
+}
+
+export function statusOf({ swarmId, state, nowMs, board, live, notes, workerPids, counters, waitingFor }: StatusInit): StatusView {
+  const { chain, coordinator, assignment } = state;
+  const swarmMs = nowMs + state.clock.offsetMs;
+  const plays = injectionsOf(state);
+  const silentMs = coordinatorSilentMs(state, nowMs);
+  return {
+    statusVersion: 1,
+    node: state.config.self,
+    swarmId,
+    runId: chain.manifest?.runId ?? null,
+    phase: chain.phase,
+    nowSwarmMs: Math.round(swarmMs),
+    sinceT0Ms: chain.t0SwarmMs === null ? null : Math.round(swarmMs - chain.t0SwarmMs),
+    coordinator: coordinator?.node ?? null,
+    term: coordinator?.term ?? 0,
+    isCoordinator: isActing(state, nowMs),
+    ...(silentMs === 0 ? {} : { silentMs: Math.round(silentMs) }),
+    nodes: nodesOf(state).map(
+      (node): StatusNode => ({
+        node: node.node,
+        name: nodeName(state, node.node),
+        role: node.role,
+        load: node.role === 'load',
+        voter: node.voter,
+        state: node.left ? 'left' : node.down ? 'lost' : node.inRoster ? 'live' : 'candidate',
+        shards: node.shards,
+        cores: node.capabilities.cores,
+        labels: node.capabilities.labels,
+        health: live.health.get(node.node) ?? null,
+      }),
+    ),
+    shards: state.plan?.shards.length ?? 0,
+    shardsOwned: (assignment?.owners ?? []).filter((owner) => owner !== null).length,
+    board: withSilenceWarning(board, silentMs),
+    thresholds: live.thresholds,
+    latencyByPlace: live.latencyByPlace,
+    shardMap: shardMapOf(state, nowMs),
+    scales: operatorCommandsOf(state, chain.manifest?.runId ?? '').scales,
+    ...(plays.length === 0 ? {} : { plays }),
+    notes: notes.slice(-NOTES_SHOWN),
+    workerPids,
+    counters,
+    waitingFor,
+  };
+}
+
+/** How long a moved shard stays highlighted. */
+const MOVED_SHOWN_MS = 60_000;
+
+function shardMapOf(state: NodeState, nowMs: number): StatusView['shardMap'] {
+  const indexes = new Map(nodesOf(state).map(({ node }, index) => [node, index]));
+  const { owners = [], epochs = [] } = state.assignment ?? {};
+  return {
+    owners: owners.map((owner) => (owner === null ? -1 : (indexes.get(owner) ?? -1))),
+    epochs: [...epochs],
+    groups: (state.plan?.shards ?? []).map(({ groupIndex }) => groupIndex),
+    moved: [...state.reported.moved]
+      .map(([shard, { from, atMs }]) => ({ shard, from: indexes.get(from) ?? -1, agoMs: Math.round(nowMs - atMs) }))
+      .filter(({ agoMs }) => agoMs < MOVED_SHOWN_MS),
+  };
+}
+
+export interface ControlContext {
+  readonly self: NodeId;
+  readonly coordinator: () => NodeId | null;
+  /** Forwards a request to another node. */
+  readonly forward: (peer: NodeId, request: ControlRequest) => Promise<Result<Uint8Array>>;
+  readonly status: () => StatusView;
+  readonly statistics: {
+    report(): RunReport | null;
+    timeline(fromMs?: number): Promise<TimelineResponse | null>;
+    refreshViews(): Promise<void>;
+  };
+  /** Returns the most recent lines of this node's log, oldest first. */
+  readonly log: () => readonly string[];
+  readonly verifyCommand: (order: SignedCommand) => boolean;
+  readonly submitCommand: (order: SignedCommand) => void;
+}
+
+const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
+
+/** Returns the coordinator's response, or the local one if the coordinator is unreachable. */
+async function fromCoordinator(
+  request: ControlRequest,
+  context: ControlContext,
+  own: () => ControlResponse | Promise<ControlResponse>,
+): Promise<ControlResponse> {
+  const coordinator = context.coordinator();
+  // `direct` prevents a forwarding loop between two nodes that disagree on the coordinator.
+  if (coordinator === null || coordinator === context.self || request.direct === true) return own();
+  const response = await context.forward(coordinator, { ...request, direct: true });
+  if (!response.ok) return own();
+  return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
+}
+
+/** Fetches a node's log directly, or through the coordinator if the node is unreachable from here. */
+async function logOf(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
+  const { self, forward, coordinator } = context;
+  const node = request.node ?? self;
+  if (node === self) return { ok: true, value: { node, lines: context.log() } satisfies LogTail };
+  const routes = request.direct === true ? [node] : [node, coordinator() ?? node];
+  for (const peer of new Set(routes)) {
+    const response = await forward(peer, { ...request, direct: true });
+    if (response.ok) return JSON.parse(new TextDecoder().decode(response.value)) as ControlResponse;
+  }
+  return errorResponse('QUILT_NODE_AWAY', `${node} does not respond; its log is on its machine, in node.log in its data folder`);
+}
+
+function submitCommand(text: string | undefined, context: ControlContext): ControlResponse {
+  let order: SignedCommand;
+  try {
+    order = decode<SignedCommand>(Buffer.from(text ?? '', 'base64'));
+  } catch {
+    return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
+  }
+  if (!context.verifyCommand(order))
+    return errorResponse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
+  context.submitCommand(order);
+  return { ok: true, value: null };
+}
+
+export async function handleControlRequest(request: ControlRequest, context: ControlContext): Promise<ControlResponse> {
+  switch (request.ask) {
+    case 'status':
+      return fromCoordinator(request, context, async () => {
+        await context.statistics.refreshViews();
+        return { ok: true, value: context.status() };
+      });
+    case 'report':
+      return fromCoordinator(request, context, () => {
+        const report = context.statistics.report();
+        return report === null ? errorResponse('QUILT_NO_REPORT', 'there is no report yet') : { ok: true, value: report };
+      });
+    case 'timeline':
+      return fromCoordinator(request, context, async () => {
+        const timeline = await context.statistics.timeline(request.fromMs);
+        return timeline === null ? errorResponse('QUILT_NO_TIMELINE', 'nothing has been measured yet') : { ok: true, value: timeline };
+      });
+    case 'log':
+      return logOf(request, context);
+    case 'order':
+      return submitCommand(request.order, context);
+  }
+}

@@ -1,0 +1,214 @@
+// Runs the fault scheduler (Goblin) in one node, by connecting its decisions to the log, the clock and this node's
+// fault executor. It is idle in a run without faults or scouts. Its fault reports are appended to the log through the
+// core.
+
+import type { NodeState } from '../../core/state.ts';
+import { faultLeaseUntilMs, isActing } from '../../core/view.ts';
+import { type FaultState, faultStateOf } from '../../faults/scheduler/fault-state.ts';
+import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '../../faults/scheduler/host-selection.ts';
+import { DISPATCH_INTERVAL_MS, type DispatcherContext, evaluationInterval, scheduleFaults } from '../../faults/scheduler/dispatcher.ts';
+import { createFaultAssignments, dueFaultActions } from '../../faults/scheduler/assignments.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { injectionEventsOf } from '../../faults/scheduler/injection-events.ts';
+import { injectionsOf } from '../../faults/scheduler/injections.ts';
+import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
+import type { FaultOutcome, FaultTask, Injection } from '../../core/fault-injection.ts';
+import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../../faults/scheduler/log-messages.ts';
+import type { FaultSchedule } from '../../plan/fault-types.ts';
+import type { Note } from '../../results/aggregate/notes.ts';
+import type { RuntimeClock } from '../dependencies.ts';
+import type { EventDraft } from '../node-loop.ts';
+
+export interface NodeFaultSchedulerInit {
+  readonly clock: RuntimeClock;
+  readonly state: NodeState;
+  readonly executor: FaultExecutor;
+  /** The addresses of a scout's host. */
+  readonly addresses: readonly string[];
+  /** Evaluates recent statistics. The callback may be called asynchronously. */
+  readonly evaluateRecent: (stretch: SwarmInterval, answer: (judged: RecentEvaluations) => void) => void;
+  readonly emit: (event: EventDraft) => void;
+  readonly note: (note: Note) => void;
+  /** Called after each note with the injections that a report would have to show if all nodes died now. */
+  readonly persistInjections?: (plays: readonly Injection[]) => void;
+}
+
+export interface FaultSchedulerRun {
+  readonly schedule: FaultSchedule | undefined;
+  readonly seed: number;
+  readonly durationMs: number;
+}
+
+const NO_FAULTS: FaultSchedule = { faults: [], steady: [], steadyOverMs: 0, scoutsExpected: 0 };
+/** Debounce delay, because entries from hundreds of nodes arrive together. */
+const DEBOUNCE_MS = 50;
+/** A scout that is still starting may be the missing peer of another scout, or may accept the fault. */
+const REFUSED_MS_MIN = 3000;
+
+export class NodeFaultScheduler {
+  readonly #init: NodeFaultSchedulerInit;
+  readonly #assignments = createFaultAssignments();
+  /** Tasks whose end the executor has not reported. */
+  readonly #unhealed = new Set<string>();
+  /** Keys of the fault reports and notes already emitted. */
+  readonly #emitted = new Set<string>();
+  #direction: DispatcherContext | null = null;
+  /** The latest evaluation from the statistics, while this node is the acting coordinator. */
+  #evaluation: RecentEvaluations | null = null;
+  #isEvaluating = false;
+  #noted: FaultState | null = null;
+  #obstacle = { text: '', sinceMs: 0 };
+  #isPreflighting = false;
+  #dueMs = Number.POSITIVE_INFINITY;
+  #cancelTimer: () => void = () => {};
+  #isClosed = false;
+
+  constructor(init: NodeFaultSchedulerInit) {
+    this.#init = init;
+  }
+
+  /** Call before the core receives the plan, so that it does not start without the scouts. */
+  begin({ schedule = NO_FAULTS, seed, durationMs }: FaultSchedulerRun): void {
+    const { state } = this.#init;
+    this.#direction = { state, faultSchedule: schedule, seed, durationMs, heldSinceMs: new Map() };
+    if (schedule !== NO_FAULTS || faultStateOf(state).injections.size > 0) this.#tick();
+  }
+
+  /** Call when a fault entry is added to the log. */
+  wake(): void {
+    this.#scheduleTick(DEBOUNCE_MS);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTimer();
+    await this.#init.executor.close();
+  }
+
+  #swarmNowMs(): number {
+    return this.#init.clock.nowMs() + this.#init.state.clock.offsetMs;
+  }
+
+  #scheduleTick(ms: number): void {
+    const { clock } = this.#init;
+    if (this.#isClosed || this.#dueMs <= clock.nowMs() + ms) return;
+    this.#cancelTimer();
+    this.#dueMs = clock.nowMs() + ms;
+    this.#cancelTimer = clock.after(ms, () => {
+      this.#dueMs = Number.POSITIVE_INFINITY;
+      this.#tick();
+    });
+  }
+
+  #tick(): void {
+    const { state, clock, executor } = this.#init;
+    this.#scheduleTick(DISPATCH_INTERVAL_MS / 2);
+    executor.renew(faultLeaseUntilMs(state));
+    if (state.config.role === 'scout' && state.chain.manifest !== null) void this.#preflight();
+    if (this.#direction !== null) this.#direct(this.#direction);
+    for (const duty of dueFaultActions(state, this.#assignments, clock.nowMs())) {
+      if (duty.do === 'carry-out') this.#execute(duty.task);
+      else if (duty.do === 'heal') executor.heal(duty.id, duty.why);
+      else this.#reportOutcome(duty.id, duty.outcome, clock.nowMs());
+    }
+    this.#note();
+  }
+
+  #isNew(key: string): boolean {
+    if (this.#emitted.has(key)) return false;
+    this.#emitted.add(key);
+    return true;
+  }
+
+  #emitReport(word: FaultMessage): void {
+    this.#init.emit({ type: 'word', word });
+  }
+
+  #direct(direction: DispatcherContext): void {
+    const { state, clock } = this.#init;
+    if (state.chain.t0SwarmMs === null) this.#holdStart(direction.faultSchedule);
+    if (!isActing(state, clock.nowMs())) {
+      this.#evaluation = null;
+      return;
+    }
+    for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
+      if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
+    if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
+    const stretch = evaluationInterval(direction.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
+    const trivial = evaluateWithoutWindows(direction.faultSchedule, stretch);
+    // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
+    if (trivial !== null || this.#isEvaluating) return this.#dispatch(direction, trivial ?? this.#evaluation);
+    this.#isEvaluating = true;
+    this.#init.evaluateRecent(stretch, (judged) => {
+      this.#isEvaluating = false;
+      if (this.#isClosed || !isActing(state, clock.nowMs())) return;
+      this.#evaluation = judged;
+      this.#dispatch(direction, judged);
+    });
+  }
+
+  #dispatch(direction: DispatcherContext, judged: RecentEvaluations | null): void {
+    if (judged === null) return;
+    for (const word of scheduleFaults(direction, judged, this.#swarmNowMs()))
+      if (this.#isNew(`${word.say} ${word.id}`)) this.#emitReport(word);
+  }
+
+  #holdStart(timetable: FaultSchedule): void {
+    const { state, clock, emit } = this.#init;
+    const obstacle = startBlockerOf(state, timetable);
+    const text = truncateForLog(obstacle?.text ?? '');
+    if (text !== this.#obstacle.text) {
+      this.#obstacle = { text, sinceMs: clock.nowMs() };
+      emit({ type: 'hold', why: obstacle === null ? null : text });
+    }
+    const isFinal = obstacle?.isRejection === true && clock.nowMs() - this.#obstacle.sinceMs >= REFUSED_MS_MIN;
+    if (isFinal) emit({ type: 'abort-wanted', reason: 'setup-failed', message: text });
+  }
+
+  /** Runs a scout's preflight check on the most severe round of each fault. Once load is running, the check is not repeated. */
+  async #preflight(): Promise<void> {
+    const { state, executor, addresses } = this.#init;
+    const book = faultStateOf(state);
+    if (this.#isNew('here')) this.#emitReport({ say: 'here', addresses });
+    if (this.#isPreflighting || (state.chain.phase !== 'claiming' && book.preflightReports.has(state.config.self))) return;
+    const scouts = [...book.addresses.keys()].filter((node) => node !== state.config.self).length;
+    if (!this.#isNew(`answer ${book.planned.size} ${scouts}`)) return;
+    this.#isPreflighting = true;
+    const refusals: PreflightReport['refusals'][number][] = [];
+    for (const [name, rounds] of book.planned) {
+      const fault = rounds.at(-1)?.fault;
+      const why = fault !== undefined && isFaultTarget(fault, state.config) ? await executor.preflight(fault, peerContextOf(state)) : null;
+      if (why !== null) refusals.push({ name, why: truncateForLog(why) });
+    }
+    this.#isPreflighting = false;
+    this.#emitReport({ say: 'answer', faults: book.planned.size, scouts, refusals });
+  }
+
+  #execute(task: FaultTask): void {
+    const { executor, emit } = this.#init;
+    this.#unhealed.add(task.id);
+    emit({ type: 'breaking', hasActiveFault: true });
+    executor.apply(task, (outcome, atMs) => {
+      this.#reportOutcome(task.id, outcome, atMs);
+      if (outcome.is === 'applied') return;
+      this.#assignments.open.delete(task.id);
+      this.#unhealed.delete(task.id);
+      emit({ type: 'breaking', hasActiveFault: this.#unhealed.size > 0 });
+    });
+  }
+
+  #reportOutcome(id: string, outcome: FaultOutcome, atMs: number): void {
+    this.#emitReport({ say: 'done', id, atSwarmMs: Math.round(atMs + this.#init.state.clock.offsetMs), outcome: truncateOutcome(outcome) });
+  }
+
+  #note(): void {
+    const { state, note, persistInjections } = this.#init;
+    if (this.#noted === faultStateOf(state)) return;
+    this.#noted = faultStateOf(state);
+    const fresh = injectionsOf(state).flatMap((play) =>
+      [...injectionEventsOf(play, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)),
+    );
+    for (const [, line] of fresh) note(line);
+    if (fresh.length > 0) persistInjections?.(injectionsOf(state, true));
+  }
+}

@@ -1,0 +1,171 @@
+// Writes checkpoints on the coordinator, so that `report` does not have to aggregate every window again. For a run that
+// is planned to be large, it collects the remaining state that a report needs (results/analysis/run-aggregation.ts), and writes it
+// periodically, in case the coordinator fails, and at the end. A failure here loses only the checkpoint, never the run.
+
+import { statSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { NodeId } from '../../core/messages.ts';
+import type { Aggregate } from '../../results/aggregate/aggregate.ts';
+import {
+  ANY_TIME,
+  collectWindowData,
+  createRunAggregation,
+  type OnWindow,
+  type RunAggregation,
+  startWatchers,
+  toStoredAggregation,
+} from '../../results/analysis/run-aggregation.ts';
+import type { Window } from '../../stats/stats-types.ts';
+import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
+import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import { loadWindowSources } from '../registry/metric-registry.ts';
+import { RUN_FILES, type RunFolder } from '../run-folder.ts';
+
+export interface CheckpointerInit {
+  readonly clock: Pick<RuntimeClock, 'nowMs'>;
+  readonly log: Pick<RuntimeLog, 'info' | 'warn'>;
+  readonly runFolder: Pick<RunFolder, 'path' | 'flush'>;
+  readonly version: string;
+  /** Must still be empty. */
+  readonly aggregate: Aggregate;
+  /** Returns null while the plan is unknown. */
+  readonly windowsPlanned: () => number | null;
+  readonly windowsMin?: number;
+}
+
+/** Windows between two checkpoints, as a multiple of the minimum: five minutes of 700 nodes. A report may have to aggregate this many. */
+const SPACING = 10;
+/**
+ * Capturing the state blocks the statistics host, for longer as the run grows. Longer stalls would delay
+ * acknowledgments and thresholds.
+ */
+const STALL_MS_MAX = 750;
+/** A larger timeline takes about STALL_MS_MAX to capture. It may have five times as many cells before the first checkpoint is due. */
+const CELLS_MAX = 300_000;
+
+export class Checkpointer {
+  readonly #init: CheckpointerInit;
+  readonly #windowsMin: number;
+  readonly #windowsPath: string;
+  /** Null if there will be no checkpoint. */
+  #fold: RunAggregation | null;
+  #loading: Promise<void> | null = null;
+  #notifyWatchers: OnWindow | null = null;
+  /** Windows buffered until the watchers are loaded. */
+  #waiting: [NodeId, Window][] = [];
+  #writing: Promise<void> | null = null;
+  #dueAtWindows: number;
+
+  constructor(init: CheckpointerInit) {
+    this.#init = init;
+    this.#windowsMin = init.windowsMin ?? CHECKPOINT_WINDOWS_MIN;
+    this.#dueAtWindows = SPACING * this.#windowsMin;
+    this.#windowsPath = join(init.runFolder.path, RUN_FILES.windows);
+    // Windows that an earlier process left in the file are missing from the aggregate.
+    this.#fold = this.#fileBytes() === 0 ? createRunAggregation(init.aggregate) : null;
+  }
+
+  /** Returns whether a burst of windows can be added. */
+  isReady(): boolean {
+    void this.prepare();
+    return this.#fold === null || this.#notifyWatchers !== null;
+  }
+
+  /** Decides whether to keep a checkpoint, once the plan is known. Await it before adding a burst of windows. */
+  prepare(): Promise<void> | null {
+    const fold = this.#fold;
+    if (fold === null || this.#loading !== null) return this.#loading;
+    const planned = this.#init.windowsPlanned();
+    if (planned === null) return null;
+    if (planned < this.#windowsMin) this.abandon();
+    else
+      this.#loading = this.#watch(fold).catch((error) => {
+        this.abandon();
+        this.#warn(error);
+      });
+    return this.#loading;
+  }
+
+  /** Call immediately after the aggregate has absorbed the window. */
+  add(node: NodeId, window: Window): void {
+    void this.prepare();
+    if (this.#fold === null) return;
+    const counted = collectWindowData(this.#fold, node, window, ANY_TIME);
+    if (this.#notifyWatchers !== null) this.#notifyWatchers(node, counted);
+    else if (this.#waiting.push([node, counted]) > this.#windowsMin) this.abandon();
+  }
+
+  /** Returns null if checkpointing was abandoned. */
+  async fold(): Promise<RunAggregation | null> {
+    await this.#loading;
+    return this.#notifyWatchers === null ? null : this.#fold;
+  }
+
+  addUnreadable(): void {
+    if (this.#fold !== null) this.#fold.flaws.unreadable += 1;
+  }
+
+  /** Abandons checkpointing. Also used when the aggregate no longer corresponds to windows.bin. */
+  abandon(): void {
+    this.#fold = null;
+    this.#waiting = [];
+  }
+
+  /** Every added window must already be appended to the run folder. Never rejects. */
+  async writeIfDue(): Promise<void> {
+    if (this.#fold === null || this.#writing !== null || this.#fold.windows < this.#dueAtWindows) return;
+    const { clock, log } = this.#init;
+    const { windows, aggregate } = this.#fold;
+    if (aggregate.timeline.points.values().reduce((sum, { cells }) => sum + cells.size, 0) > CELLS_MAX) return;
+    const beganMs = clock.nowMs();
+    this.#writing = this.#write(RUN_FILES.localCheckpoint);
+    const stallMs = Math.round(clock.nowMs() - beganMs);
+    const isTooSlow = stallMs > STALL_MS_MAX;
+    this.#dueAtWindows = isTooSlow ? Number.POSITIVE_INFINITY : windows + SPACING * this.#windowsMin;
+    log.info({ windows, stallMs }, isTooSlow ? 'checkpoint; no more until the end' : 'checkpoint');
+    await this.#writing;
+    this.#writing = null;
+  }
+
+  /** Writes the final checkpoint. No windows may be added meanwhile. Never rejects. */
+  async finish(): Promise<void> {
+    await this.#loading;
+    await this.#writing;
+    await this.#write(RUN_FILES.checkpoint);
+  }
+
+  async #watch(fold: RunAggregation): Promise<void> {
+    const notifyWatchers = startWatchers(fold, await loadWindowSources());
+    for (const [node, window] of this.#waiting.splice(0)) notifyWatchers(node, window);
+    this.#notifyWatchers = notifyWatchers;
+  }
+
+  async #write(name: string): Promise<void> {
+    if (this.#fold === null || this.#notifyWatchers === null || this.#fold.windows < this.#windowsMin) return;
+    const { runFolder, version } = this.#init;
+    try {
+      runFolder.flush();
+      const coveredBytes = this.#fileBytes();
+      const fingerprint = fingerprintOf(this.#windowsPath, coveredBytes);
+      const isGoingOn = name === RUN_FILES.localCheckpoint;
+      await writeCheckpoint(
+        join(runFolder.path, name),
+        version,
+        { fold: toStoredAggregation(this.#fold), coveredBytes, fingerprint },
+        { isGoingOn },
+      );
+      if (!isGoingOn) await rm(join(runFolder.path, RUN_FILES.localCheckpoint), { force: true });
+    } catch (error) {
+      this.#warn(error);
+    }
+  }
+
+  #fileBytes(): number {
+    return statSync(this.#windowsPath, { throwIfNoEntry: false })?.size ?? 0;
+  }
+
+  #warn(error: unknown): void {
+    this.#init.log.warn({ error: String(error) }, 'checkpoint not written');
+  }
+}

@@ -1,0 +1,15 @@
+// Decides whose samples count for a claim (P3). A claim almost always has one rightful author. Two nodes can claim the
+// same shard and epoch if a deposed coordinator made a decision that its successor never received, and then the
+// effective chain determines the owner.
+
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+
+export function isClaimWinner(state: NodeState, claimId: string, node: NodeId): boolean {
+  const authors = state.facts.claims.get(claimId);
+  // Samples may arrive before the claim entry. Assume that the sender claimed the shard; this is checked again when the
+  // run is evaluated.
+  if (authors === undefined || authors.size === 0) return true;
+  if (authors.size === 1) return authors.has(node);
+  return state.assignmentState?.holders.get(claimId) === node;
+}

@@ -1,0 +1,83 @@
+// Writes the windows that a node counts to the `--out` files. The statistics host does this as it aggregates them, and
+// at the end adds those that only the coordinator had.
+
+import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../../base/number-set.ts';
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import type { OutputComponents, RunOutput, RunOutputTypes } from '../../results/outputs/output.ts';
+import { createRowWriter, type RowFile, type RowWriter } from '../../results/outputs/row-file.ts';
+import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
+import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
+import { completeGroups } from '../../core/delivery/window-groups.ts';
+import type { RuntimeClock } from '../dependencies.ts';
+import type { LoadedRun } from '../load-run.ts';
+import { declarationsOf, sourceOf } from '../telemetry/output-labels.ts';
+
+export interface OutputFilesInit {
+  readonly files: readonly RowFile[];
+  readonly types: RunOutputTypes;
+  readonly clock: RuntimeClock;
+  readonly state: NodeState;
+  readonly run: () => LoadedRun | null;
+  readonly note: OutputComponents['note'];
+}
+
+/** Limited because the operator is waiting for the summary. */
+export const COMPLETE_MS_MAX = 60_000;
+
+export class OutputFiles {
+  readonly #init: OutputFilesInit;
+  readonly #files: readonly { readonly writer: RowWriter; readonly output: RunOutput }[];
+  readonly #seen = new Map<NodeId, NumberSet>();
+  #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
+  /** Wall clock minus swarm time. Sampled once, so that a clock step does not change the spacing of rows. */
+  #wallMinusSwarmMs: number | null = null;
+  #isFinished = false;
+
+  constructor(init: OutputFilesInit) {
+    this.#init = init;
+    this.#files = init.files.map((file) => {
+      const writer = createRowWriter(file, init.note);
+      return { writer, output: init.types[file.name]!.start(writer.add) };
+    });
+  }
+
+  /** Duplicate windows are ignored. */
+  add(node: NodeId, window: Window): void {
+    if (this.#files.length === 0 || this.#isFinished) return;
+    const seen = this.#seen.get(node) ?? createNumberSet();
+    this.#seen.set(node, seen);
+    if (!addNumber(seen, window.number)) return;
+    const { clock, state } = this.#init;
+    const run = this.#init.run();
+    if (run !== null) this.#declarations ??= declarationsOf(run);
+    this.#wallMinusSwarmMs ??= clock.wallMs() - (clock.nowMs() + state.clock.offsetMs);
+    const merged = {
+      source: sourceOf(state, node, state.facts.hellos.get(node)?.body.capabilities.labels ?? {}),
+      run: run?.manifest.runId ?? '',
+      window,
+      startWallMs: window.startMs + this.#wallMinusSwarmMs,
+      declarations: this.#declarations ?? new Map(),
+    };
+    for (const { output } of this.#files) output(merged);
+  }
+
+  /** Adds the windows that the files lack. Returns false if that exceeds COMPLETE_MS_MAX. */
+  async complete(stored: Iterable<NodeWindow>): Promise<boolean> {
+    const { clock } = this.#init;
+    const untilMs = clock.nowMs() + COMPLETE_MS_MAX;
+    const isWanted = (node: NodeId, number: number): boolean => !hasNumber(this.#seen.get(node) ?? createNumberSet(), number);
+    for (const group of completeGroups(stored, { isWanted })) {
+      if (clock.nowMs() > untilMs) return false;
+      for (const { node, window } of group) this.add(node, window);
+      await clock.turn();
+    }
+    return true;
+  }
+
+  /** Flushes all rows. The files may then be closed. */
+  finish(): void {
+    this.#isFinished = true;
+    for (const { writer } of this.#files) writer.flush();
+  }
+}

@@ -1,0 +1,293 @@
+// Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
+// log, the plan and the scenario. Evaluation and rendering are in report/.
+
+import { secretValuesOf } from '../../base/secrets.ts';
+import { canRun } from '../../core/assign.ts';
+import type { MissingWindows } from '../../core/events.ts';
+import { hasLeft } from '../../core/leader.ts';
+import { meetingsIn } from '../../core/meetings.ts';
+import type { EndReason, NodeId, Phase } from '../../core/messages.ts';
+import { type NodeState, operatorCommandsOf, swarmNow } from '../../core/state.ts';
+import { nodeName } from '../../core/view.ts';
+import { formatActiveFaults } from '../../faults/scheduler/injection-events.ts';
+import { injectionsOf } from '../../faults/scheduler/injections.ts';
+import { forEachSession, WHOLE_GROUP } from '../../plan/endpoint-sessions.ts';
+import type { Plan, ScaleCommand } from '../../plan/plan-types.ts';
+import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
+import type { Aggregate } from '../../results/aggregate/aggregate.ts';
+import { selectMetric } from '../../results/aggregate/aggregate-query.ts';
+import type { DashboardFacts } from '../../results/live/dashboard-view.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { valueAtPercentile } from '../../stats/histogram.ts';
+import { plannedLossesOf } from '../../results/impact/reasons.ts';
+import { WIND_DOWN_MS } from '../../results/aggregate/spending.ts';
+import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/aggregate/summary-facts.ts';
+import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
+import { targetAddresses } from '../../results/summary/target-addresses.ts';
+import { TIMELINE_LIMITS } from '../../results/aggregate/timeline.ts';
+import type { PlannedAt } from '../../results/summary/timeline-report.ts';
+import type { LoadedRun } from '../load-run.ts';
+import type { EventNote } from '../event-notes.ts';
+import { sessionsLostOnPurpose } from './planned-losses.ts';
+
+/** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */
+const curveSamples = ({ durationMs }: Plan): number => 1 + Math.min(TIMELINE_LIMITS.pointsMax, Math.max(1, Math.ceil(durationMs / 1000)));
+
+export interface RunFactsInit {
+  readonly state: NodeState;
+  readonly run: LoadedRun;
+  readonly aggregate: Aggregate;
+  readonly version: string;
+  readonly wallMs: number;
+  readonly end: EndReason;
+  readonly endMessage: string;
+  readonly missing: readonly MissingWindows[];
+  readonly notes: readonly EventNote[];
+  /** When this node learned of each lost node. Local time, because swarm time may be unknown at that point. */
+  readonly lostAtMs: ReadonlyMap<NodeId, number>;
+  readonly files: readonly FileSummary[];
+}
+
+/** Returns the swarm time of the change to `phase`, or null if it has not happened. */
+function phaseAtMs(state: NodeState, phase: string): number | null {
+  const entry = state.chain.decisions.find((decision) => decision.kind === 'phase' && decision.body.phase === phase);
+  return entry?.kind === 'phase' ? entry.body.atSwarmMs : null;
+}
+
+const scalesOf = (state: NodeState): ScaleCommand[] => operatorCommandsOf(state, state.chain.manifest?.runId ?? '').scales;
+
+/** Returns the shards that appear in windows. Shards that never ran are not among them. */
+function shardsSeen(aggregate: Aggregate): ReadonlySet<number> {
+  const seen = new Set<number>();
+  for (const { claimId, isWinner } of aggregate.claimsJudged.values()) if (isWinner) seen.add(Number.parseInt(claimId, 10));
+  return seen;
+}
+
+/** Counts the sessions due before `endMs` from T0, and their planned peak concurrency. */
+function groupFacts(
+  { scenario, plan }: LoadedRun,
+  group: ValidGroup,
+  seen: ReadonlySet<number>,
+  scales: readonly ScaleCommand[],
+  endMs: number,
+): GroupFacts {
+  const changes: { atMs: number; by: number }[] = [];
+  let livesDue = 0;
+  forEachSession(scenario, group, scales, WHOLE_GROUP, (_slot, _session, startMs, stopMs) => {
+    if (startMs >= endMs) return;
+    livesDue += 1;
+    changes.push({ atMs: startMs, by: 1 }, { atMs: stopMs, by: -1 });
+  });
+  changes.sort((a, b) => a.atMs - b.atMs || a.by - b.by);
+  let active = 0;
+  let activePeakPlanned = 0;
+  for (const { by } of changes) {
+    active += by;
+    activePeakPlanned = Math.max(activePeakPlanned, active);
+  }
+  let livesUnseen = 0;
+  for (const shard of plan.shards) {
+    if (shard.kind !== 'endpoints' || shard.groupIndex !== group.index || seen.has(shard.id)) continue;
+    forEachSession(scenario, group, scales, shard, (_slot, _session, startMs) => {
+      if (startMs < endMs) livesUnseen += 1;
+    });
+  }
+  return { group: group.name, type: group.type, livesDue, livesUnseen, activePeakPlanned };
+}
+
+function nodeFacts(state: NodeState, lostAtMs: ReadonlyMap<NodeId, number>): NodeFacts[] {
+  const { chain, facts, config, coordinator, clock } = state;
+  return [...chain.roster.values()].map(({ node, role, capabilities }): NodeFacts => {
+    const lostMs = lostAtMs.get(node);
+    const isAway = facts.leaving.has(node) || (facts.byes.has(node) && node !== config.self && !facts.done.has(node));
+    return {
+      node,
+      name: nodeName(state, node),
+      // Version 1 of the summary has no scout role, so every node without load is a witness.
+      role: role === 'load' ? role : 'witness',
+      ...(role === 'scout' ? { isScout: true } : {}),
+      state: isAway ? 'left' : chain.down.has(node) ? 'lost' : 'finished',
+      isCoordinator: coordinator?.node === node,
+      ...(chain.voters.has(node) ? { isVoter: true } : {}),
+      labels: capabilities.labels,
+      cores: capabilities.cores,
+      windowLast: facts.done.get(node)?.windowLast ?? 0,
+      lostAtSwarmMs: lostMs === undefined ? null : lostMs + clock.offsetMs,
+    };
+  });
+}
+
+/** Error causes that mean a user's program violated its contract. Late built-in endpoints do not count. */
+const CONTRACT_CAUSES = /^(contract-broken|simulator-)/;
+
+function contractBreaks(aggregate: Aggregate): number {
+  let count = 0;
+  for (const error of aggregate.errors.values()) if (error.side === 'generator' && CONTRACT_CAUSES.test(error.cause)) count += error.count;
+  return count;
+}
+
+/** Returns the start skew between nodes, as the p99 of all nodes' start lateness against swarm time. */
+function startSkewMs(aggregate: Aggregate): number | null {
+  const found = selectMetric(aggregate, METRIC.startLateness, {});
+  return found?.kind === 'trend' && found.histogram.count > 0 ? valueAtPercentile(found.histogram, 99) : null;
+}
+
+/** Returns the planned load with scale commands applied. It is 0 after the load was ended. */
+export function plannedOf(state: NodeState, { scenario }: LoadedRun): PlannedAt {
+  const scales = scalesOf(state);
+  const { t0SwarmMs } = state.chain;
+  const drainedMs = phaseAtMs(state, 'draining');
+  const endMs = t0SwarmMs === null || drainedMs === null ? Number.POSITIVE_INFINITY : drainedMs - t0SwarmMs;
+  return (group, atMs) => (atMs < 0 || atMs >= endMs ? 0 : plannedActive(scenario, group, atMs, scales));
+}
+
+/** More nodes of the same kind help only if each shard has a node with its endpoint type and labels. */
+export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts['endCause'] {
+  const nodes = [...chain.roster.values()].filter(({ node, role }) => role === 'load' && !chain.down.has(node));
+  return plan.shards.every((shard) => nodes.some(({ capabilities }) => canRun(shard, capabilities))) ? 'capacity' : 'constraints';
+}
+
+const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
+
+/** Without a coordinator nobody decides to drain, and the load ends with the last leases. */
+export function loadEndMs(state: NodeState): number {
+  const leasesEndMs = state.orphanSinceMs + state.config.timing.ownerLeaseMs + state.clock.offsetMs;
+  return phaseAtMs(state, 'draining') ?? Math.min(swarmNow(state), leasesEndMs);
+}
+
+export function summaryFacts(init: RunFactsInit): SummaryFacts {
+  const { state, run, aggregate } = init;
+  const { scenario, plan, manifest } = run;
+  const { t0SwarmMs } = state.chain;
+  const endSwarmMs = t0SwarmMs === null ? null : Math.max(t0SwarmMs, loadEndMs(state));
+  const isComplete = init.end === 'completed' || t0SwarmMs === null || endSwarmMs === null;
+  const endMs = isComplete ? Number.POSITIVE_INFINITY : endSwarmMs - t0SwarmMs;
+  const scales = scalesOf(state);
+  const seen = shardsSeen(aggregate);
+  const plays = injectionsOf(state, true);
+  const nodes = nodeFacts(state, init.lostAtMs);
+  const { claims } = state.facts;
+  const losses = plannedLossesOf({ plays }).map(({ node, fromMs, toMs }) => {
+    const downMs = nodes.find((each) => each.node === node)?.lostAtSwarmMs ?? toMs;
+    return { node, fromMs: fromMs - (t0SwarmMs ?? 0), toMs: Math.min(toMs, downMs) - (t0SwarmMs ?? 0) };
+  });
+  let teardownFailures = 0;
+  // Any ticket holder can write to the log, so only members of the run count.
+  for (const [node, done] of state.facts.done) if (state.chain.roster.has(node)) teardownFailures += done.teardownFailures;
+  return {
+    runId: manifest.runId,
+    scenario: scenario.name,
+    targets: targetsShown(run),
+    version: init.version,
+    planHash: plan.hash,
+    tags: { ...scenario.tags, ...run.bundle.tags },
+    startedWallMs: t0SwarmMs === null ? null : Math.round(init.wallMs - (swarmNow(state) - t0SwarmMs)),
+    t0SwarmMs,
+    endSwarmMs,
+    plannedDurationMs: plan.durationMs,
+    end: init.end,
+    endMessage: init.endMessage,
+    ...(init.end === 'unplaceable' && { endCause: unplaceableCause(state, plan) }),
+    onNodeLoss: manifest.onNodeLoss,
+    groups: scenario.groups.map((group) => ({
+      ...groupFacts(run, group, seen, scales, t0SwarmMs === null ? 0 : endMs),
+      ...(losses.length > 0 && { livesLostOnPurpose: sessionsLostOnPurpose({ scenario, plan, scales, claims, losses }, group) }),
+    })),
+    meetingsPlanned: plan.meetingCount,
+    meetingsProvisioned: meetingsIn(state).facts.size,
+    plannedCurve: plannedCurve(scenario, plan.durationMs, curveSamples(plan), scales),
+    types: run.types,
+    thresholds: scenario.thresholds,
+    nodes,
+    missing: init.missing,
+    events: init.notes,
+    contractBreaks: contractBreaks(aggregate),
+    teardownFailures,
+    faultsNotReverted: plays.filter(({ hosts }) => hosts.some((host) => host.state === 'stuck')).length,
+    ...(plays.length === 0 ? {} : { plays }),
+    startSkewMsP99: startSkewMs(aggregate),
+    orders: scales,
+    costUsdMax: manifest.costUsdMax ?? null,
+    files: init.files,
+  };
+}
+
+function scaleNote(scales: readonly ScaleCommand[]): string | null {
+  const last = scales.at(-1);
+  return last === undefined ? null : `${last.group === '*' ? 'load' : last.group} scaled to ${Math.round(last.factor * 100)} %`;
+}
+
+/** The plan is compared with the newest windows, so it is evaluated at their midpoint. Otherwise a ramp would look like a shortfall. */
+const WINDOW_AGE_MS = 500;
+/** How far the newest windows of other nodes may lag. */
+const WINDOWS_APART_MS = 2000;
+
+export function dashboardFacts(
+  state: NodeState,
+  run: LoadedRun | null,
+  aggregate: Aggregate,
+  thresholds: readonly ThresholdResult[],
+  nowMs: number,
+): DashboardFacts {
+  const { chain, facts, coordinator, config } = state;
+  const scales = scalesOf(state);
+  const swarmMs = nowMs + state.clock.offsetMs;
+  const t0Ms = chain.t0SwarmMs;
+  const sinceT0Ms = t0Ms === null ? -1 : swarmMs - t0Ms;
+  const shownMs = t0Ms === null || !Number.isFinite(aggregate.newestStartMs) ? -1 : aggregate.newestStartMs + WINDOW_AGE_MS - t0Ms;
+  const members = [...chain.roster.values()].filter(({ role }) => role === 'load');
+  const hellos = [...facts.hellos.values()].filter(({ author, body }) => body.role === 'load' && !facts.byes.has(author));
+  const live = members.filter(({ node }) => !chain.down.has(node) && !facts.byes.has(node));
+  const notes = [
+    chain.phase === 'claiming' ? state.startBlocker : null,
+    formatActiveFaults(injectionsOf(state), swarmMs),
+    scaleNote(scales),
+  ];
+  const isOver = chain.phase === 'draining' || chain.phase === 'sealed';
+  return {
+    scenario: run?.scenario.name ?? chain.manifest?.scenarioName ?? '',
+    ...(run === null ? {} : { targets: targetsShown(run) }),
+    phase: chain.phase,
+    elapsedMs: t0Ms === null ? nowMs - state.bootedMs : Math.max(0, sinceT0Ms),
+    t0SwarmMs: t0Ms,
+    totalMs: run?.plan.durationMs ?? null,
+    endpointsPeak: run?.plan.activeMax ?? 0,
+    nodesLive: chain.roster.size === 0 ? hellos.length : live.length,
+    nodesExpected: Math.max(config.expectNodes, members.length),
+    coordinator: coordinator === null ? null : nodeName(state, coordinator.node),
+    term: coordinator?.term ?? 0,
+    voters: [...chain.voters].map((node) => ({ name: nodeName(state, node), isLive: !chain.down.has(node) && !facts.byes.has(node) })),
+    groups: (run?.scenario.groups ?? []).map(({ name, type }) => {
+      const plannedAt = (atMs: number): number =>
+        run === null || isOver || atMs < 0 ? 0 : plannedActive(run.scenario, name, atMs, scales);
+      const planned = plannedAt(shownMs);
+      return {
+        group: name,
+        type,
+        planned,
+        plannedRecentMin: Math.min(planned, plannedAt(shownMs - WINDOWS_APART_MS)),
+        peak: peakOf(run!, name),
+      };
+    }),
+    types: run?.types ?? [],
+    nodesLost: members.filter(({ node }) => chain.down.has(node) && !hasLeft(state, node)).map(({ node }) => nodeName(state, node)),
+    nodeNames: new Map<NodeId, string>([...facts.hellos.keys()].map((node) => [node, nodeName(state, node)])),
+    thresholds,
+    note: notes.filter((note) => note !== null).join('; ') || null,
+    leftMs: run === null ? null : leftMs(chain.phase, run.plan, sinceT0Ms),
+  };
+}
+
+/** Returns the time until the instances are shut down. Pausing the load does not extend it. */
+function leftMs(phase: Phase, { durationMs, gracefulStopMs }: Plan, sinceT0Ms: number): number | null {
+  if (phase === 'sealed') return null;
+  const ofPlanMs = phase === 'draining' ? 0 : Math.max(0, durationMs - Math.max(0, sinceT0Ms));
+  return ofPlanMs + gracefulStopMs + WIND_DOWN_MS;
+}
+
+/** Returns an upper bound on a group's planned peak: the sum of its shards' peaks. */
+function peakOf({ plan, scenario }: LoadedRun, name: string): number {
+  const index = scenario.groups.findIndex((group) => group.name === name);
+  return plan.shards.reduce((sum, shard) => sum + (shard.groupIndex === index ? shard.activeMax : 0), 0);
+}

@@ -1,0 +1,154 @@
+// Exports a node's metrics during the run: its windows are accumulated into cumulative metric families, which are
+// pushed every few seconds and can be scraped. Only shutdown waits for a receiver, for at most OUTPUTS_MS_MAX.
+// results/outputs/output.ts defines outputs, and runtime/statistics/output-files.ts writes the file outputs.
+
+import type { NodeConfig } from '../../core/config.ts';
+import { firstManifest, type NodeState } from '../../core/state.ts';
+import type { NodeOutput, OpenNodeOutput, RunOutputTypes } from '../../results/outputs/output.ts';
+import type { RowFile } from '../../results/outputs/row-file.ts';
+import type { ScrapeServer } from '../../results/outputs/scrape.ts';
+import { addHostWindow, HOST_DECLARATIONS } from '../../stats/metrics/host-families.ts';
+import { addWindowToFamilies, createFamilies, type MetricFamily } from '../../stats/metrics/metric-families.ts';
+import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
+import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
+import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { LoadedRun } from '../load-run.ts';
+import type { EventNote } from '../event-notes.ts';
+import type { StatusView } from '../control-handler.ts';
+import { declarationsOf, sourceOf } from './output-labels.ts';
+import { statusFamilies } from './status-families.ts';
+
+/** The outputs selected by command-line flags. */
+export interface OutputsOptions {
+  readonly node: readonly OpenNodeOutput[];
+  readonly run: readonly RowFile[];
+  readonly runTypes: RunOutputTypes;
+  readonly scrape: ScrapeServer | null;
+}
+
+export interface NodeOutputsInit {
+  readonly outputs?: OutputsOptions | undefined;
+  readonly clock: RuntimeClock;
+  readonly config: NodeConfig;
+  readonly log: RuntimeLog;
+}
+
+/** Access to the running node. */
+export interface NodeOutputsComponents {
+  readonly state: NodeState;
+  readonly run: () => LoadedRun | null;
+  readonly status: () => StatusView;
+  readonly note: (level: EventNote['level'], text: string) => void;
+}
+
+export interface NodeOutputs {
+  /** Call once the run is known. Idempotent. */
+  begin(): void;
+  /** Adds a window that this node closed. */
+  addWindow(window: Window): void;
+  finish(): Promise<void>;
+}
+
+/** Matches the batch deadline of Prometheus, and limits the data lost if the node is killed. */
+const PUSH_MS = 5_000;
+/** Maximum time that shutdown waits for an unresponsive receiver, while the instance is still billed. */
+export const OUTPUTS_MS_MAX = 4_000;
+
+/** Returns null if no output is configured. */
+export function createNodeOutputs(init: NodeOutputsInit, components: NodeOutputsComponents): NodeOutputs | null {
+  const { outputs, clock, config, log } = init;
+  if (outputs === undefined) return null;
+  // Also write to this node's log, because the summary contains only the notes of the node that writes it.
+  const note: NodeOutputsComponents['note'] = (level, text) => {
+    log[level === 'info' ? 'info' : 'warn']({ part: 'outputs' }, text);
+    components.note(level, text);
+  };
+  return new MetricsExporter(outputs, clock, config, { ...components, note });
+}
+
+/** Lifecycle: idle, pushing, finished. */
+class MetricsExporter implements NodeOutputs {
+  readonly #clock: RuntimeClock;
+  readonly #config: NodeConfig;
+  readonly #components: NodeOutputsComponents;
+  readonly #scrape: ScrapeServer | null;
+  readonly #node: readonly NodeOutput[];
+  readonly #families = createFamilies({ declarations: () => this.#declared() });
+  readonly #startWallMs: number;
+  #declarations: ReadonlyMap<string, MetricDeclaration> | null = null;
+  #isBegun = false;
+  #isFinished = false;
+  #cancelTimer: () => void = () => {};
+
+  constructor(options: OutputsOptions, clock: RuntimeClock, config: NodeConfig, components: NodeOutputsComponents) {
+    this.#clock = clock;
+    this.#config = config;
+    this.#components = components;
+    this.#startWallMs = clock.wallMs();
+    this.#scrape = options.scrape;
+    this.#node = options.node.map((open) => open({ clock, note: components.note }));
+    this.#scrape?.serve(() => this.#snapshot());
+  }
+
+  begin(): void {
+    if (this.#isBegun) return;
+    this.#isBegun = true;
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#node.length === 0) return;
+    this.#cancelTimer = this.#clock.after(PUSH_MS, () => {
+      this.#schedule();
+      const snapshot = this.#snapshot();
+      for (const output of this.#node) output.push(snapshot);
+    });
+  }
+
+  #snapshot(): MetricSnapshot {
+    const { self, version, capabilities } = this.#config;
+    return {
+      families: this.#allFamilies(),
+      source: sourceOf(this.#components.state, self, capabilities.labels),
+      run: (this.#isScout() ? firstManifest(this.#components.state) : this.#components.run())?.manifest.runId ?? '',
+      version,
+      startWallMs: this.#startWallMs,
+      wallMs: this.#clock.wallMs(),
+    };
+  }
+
+  /** Names must be unique, so a run metric takes precedence over a status metric of the same name. */
+  #allFamilies(): MetricFamily[] {
+    const { families } = this.#families;
+    return [...families.values(), ...statusFamilies(this.#components.status()).filter(({ name }) => !families.has(name))];
+  }
+
+  /** A scout has the manifest but never the scenario. */
+  #isScout(): boolean {
+    return this.#config.role === 'scout';
+  }
+
+  #declared(): ReadonlyMap<string, MetricDeclaration> {
+    if (this.#isScout()) return HOST_DECLARATIONS;
+    const run = this.#components.run();
+    if (run === null) return new Map();
+    this.#declarations ??= declarationsOf(run);
+    return this.#declarations;
+  }
+
+  addWindow(window: Window): void {
+    if (this.#isFinished) return;
+    if (this.#isScout()) addHostWindow(this.#families, window);
+    else addWindowToFamilies(this.#families, window);
+  }
+
+  async finish(): Promise<void> {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
+    this.#cancelTimer();
+    const snapshot = this.#snapshot();
+    // A node that never received its run has nothing to export.
+    const sending = this.#isBegun ? this.#node.map((output) => output.finish(snapshot, OUTPUTS_MS_MAX)) : [];
+    await Promise.all([...sending, this.#scrape?.close()]);
+  }
+}

@@ -1,0 +1,43 @@
+// Diagnoses why a worker fell behind in one window, from its CPU use and its time waiting for a CPU. The result does
+// not affect the verdict; it selects the advice shown for a tainted run (results/schemas/taint-causes.ts).
+
+import type { TaintCause } from '../../results/schemas/taint-causes.ts';
+import type { WorkerHealth } from '../worker/protocol.ts';
+
+export interface WindowUsage {
+  readonly workers: readonly WorkerHealth[];
+  readonly durationMs: number;
+  /** CPU used by the node and its workers, as a fraction of the cores that the node may use. */
+  readonly utilization: number;
+  /** Endpoints that started or stopped in this window, and in the one before. */
+  readonly turnover: number;
+  readonly turnoverBefore: number;
+}
+
+/** Above this, the generator competes mostly with itself. It is below 1 because a window averages over idle moments too. */
+const SATURATED = 0.75;
+/** Fewer endpoints than this start within a few milliseconds, unless each starts a program. */
+const BURST_MIN = 100;
+const BURST_FACTOR = 4;
+/**
+ * The fraction of a worker's runnable time spent waiting for a core, above which it is starved. In a burst, its
+ * siblings account for up to half.
+ */
+const STARVED = 0.3;
+const STARVED_IN_BURST = 0.6;
+
+const delayMsOf = ({ loopDelayMsMax, latenessMsP99 }: WorkerHealth): number => Math.max(loopDelayMsMax, latenessMsP99);
+
+/** Returns null if the measurements show no cause, for example when one long operation blocked an otherwise idle worker. */
+export function taintCauseOf({ workers, durationMs, utilization, turnover, turnoverBefore }: WindowUsage): TaintCause | null {
+  const [worst] = workers.toSorted((one, other) => delayMsOf(other) - delayMsOf(one));
+  if (worst === undefined) return null;
+  const { cpuCores, cpuWaitCores = 0 } = worst;
+  if ((cpuCores + cpuWaitCores) * durationMs < worst.loopDelayMsMax / 2) return 'paused';
+  const isSaturated = utilization >= SATURATED || workers.some((worker) => worker.cpuCores >= SATURATED);
+  const isBurst = turnover >= Math.max(BURST_MIN, turnoverBefore * BURST_FACTOR);
+  const waitFraction = cpuWaitCores / Math.max(cpuCores + cpuWaitCores, Number.EPSILON);
+  if (!isSaturated && waitFraction >= (isBurst ? STARVED_IN_BURST : STARVED)) return 'other-programs';
+  if (isBurst) return 'burst';
+  return isSaturated ? 'saturated' : null;
+}

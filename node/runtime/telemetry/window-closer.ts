@@ -1,0 +1,166 @@
+// Closes one window per second from the workers' deltas and the node's health. Windows are numbered without gaps, and
+// are synced to the spool before the core learns of them (P6). A window waits briefly for late workers, so that a gauge
+// (active endpoints) is neither missing from one window nor doubled in the next.
+//
+// A node's `done` entry names the first window that closed after its load stopped. The end of a claim is therefore not
+// reported to the core while a window is being closed, because that window took its samples before the end.
+
+import type { WindowFrame } from '../../core/messages.ts';
+import { LOST_PART } from '../../results/schemas/lost-parts.ts';
+import type { ErrorCount, Series, Window } from '../../stats/stats-types.ts';
+import { encodeWindow } from '../../stats/window-codec.ts';
+import { followingSpan } from '../../stats/window-span.ts';
+import { levelsOf, mergeWorkerDeltas, type WorkerDelta } from '../../stats/worker-deltas.ts';
+import type { RuntimeClock } from '../dependencies.ts';
+import type { HealthMonitor } from './health.ts';
+import { joinDeltas } from './join-deltas.ts';
+import type { EventDraft } from '../node-loop.ts';
+
+export interface WindowCloserInit {
+  readonly clock: RuntimeClock;
+  readonly health: HealthMonitor;
+  /** Highest window number that an earlier incarnation left in the spool. */
+  readonly numberLast: number;
+  /** Converts local time to swarm time. */
+  readonly toSwarmMs: (nowMs: number) => number;
+  /** Returns the node's own series, which are added to those of its workers. */
+  readonly own: (durationMs: number) => readonly Series[];
+  readonly spool: (frame: WindowFrame, window: Window) => Promise<void>;
+  readonly emit: (event: EventDraft) => void;
+}
+
+export interface WindowCloser {
+  start(): void;
+  /** Returns when the open window closes. Later windows follow at one-second intervals. */
+  dueAtMs(): number;
+  /** Closes the open window as soon as it holds a delta from every worker. */
+  closeEarly(): void;
+  add(worker: number, delta: WorkerDelta): void;
+  /** Call when a worker dies. No delta is expected from it until it sends one again. */
+  forget(worker: number): void;
+  addError(error: ErrorCount): void;
+  /** Emits the event when no window is being closed, so that the next window to close holds everything recorded before it. */
+  emitBetweenWindows(event: EventDraft): void;
+  stop(): void;
+}
+
+const WINDOW_MS = 1000;
+/** Minimum length of a window that is closed early. CPU time over a shorter period is mostly rounding error. */
+const WINDOW_MS_MIN = 100;
+/** How long a window waits for a late worker. Any longer, and a stalled worker would delay the metrics of all others. */
+const LATE_WORKER_WAIT_MS = 400;
+/** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
+const ERRORS_MAX = 1_000;
+
+export function createWindowCloser(init: WindowCloserInit): WindowCloser {
+  const { clock } = init;
+  const deltas = new Map<number, WorkerDelta>();
+  /**
+   * Live workers that have reported, each with its last delta. Every window expects a delta from each. A worker that
+   * misses one window keeps its last gauge values in it, and after that they are unknown.
+   */
+  const reporting = new Map<number, WorkerDelta | null>();
+  let errors: ErrorCount[] = [];
+  /** Taint reasons for data that is permanently missing from the open window. */
+  const lostParts = new Set<string>(init.numberLast > 0 ? [LOST_PART.node] : []);
+  const waiting: EventDraft[] = [];
+  let number = init.numberLast;
+  let openedAtMs = 0;
+  /** End of the previous window, in swarm time. */
+  let endedMs: number | null = null;
+  let dueAtMs = 0;
+  let state: 'idle' | 'open' | 'stopped' = 'idle';
+  let isClosing = false;
+  let cancelTimer: () => void = () => {};
+
+  const silent = (): number[] => [...reporting.keys()].filter((worker) => !deltas.has(worker));
+
+  const schedule = (atMs: number): void => {
+    cancelTimer();
+    if (state === 'open') cancelTimer = clock.after(Math.max(0, atMs - clock.nowMs()), onTimer);
+  };
+
+  const onTimer = (): void => {
+    const lateMs = clock.nowMs() - dueAtMs;
+    if (lateMs < 0) schedule(dueAtMs);
+    else if (silent().length === 0) void close();
+    // If this process was paused, the workers' messages are read in the next event loop iteration.
+    else if (lateMs >= LATE_WORKER_WAIT_MS) void clock.turn().then(close);
+    else schedule(dueAtMs + LATE_WORKER_WAIT_MS);
+  };
+
+  const take = (closedAtMs: number): Window => {
+    const span = followingSpan(endedMs, init.toSwarmMs(openedAtMs), init.toSwarmMs(closedAtMs));
+    endedMs = span.startMs + span.durationMs;
+    const missed = silent();
+    const levels = missed.flatMap((worker) => reporting.get(worker) ?? []).map(levelsOf);
+    for (const worker of missed) reporting.set(worker, null);
+    const merged = mergeWorkerDeltas([...deltas.values(), ...levels, { series: init.own(closedAtMs - openedAtMs), errors, load: [] }]);
+    deltas.clear();
+    errors = [];
+    openedAtMs = closedAtMs;
+    number += 1;
+    const health = init.health.take(closedAtMs);
+    // A silent worker's samples for this second are missing from the window.
+    const tainted = [...health.tainted, ...(missed.length === 0 ? [] : ['worker silent']), ...lostParts];
+    lostParts.clear();
+    return { number, ...span, ...merged, health: { ...health, tainted } };
+  };
+
+  const close = async (): Promise<void> => {
+    if (isClosing || state !== 'open') return;
+    isClosing = true;
+    cancelTimer();
+    const nowMs = clock.nowMs();
+    // Seconds missed during a pause are not made up. One longer window covers them.
+    dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - LATE_WORKER_WAIT_MS - dueAtMs) / WINDOW_MS));
+    const window = take(nowMs);
+    const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
+    try {
+      await init.spool(frame, window);
+      init.emit({ type: 'window-closed', window: frame });
+    } catch (error) {
+      init.emit({ type: 'storage-failed', message: `window ${frame.number}: ${(error as Error).message}` });
+    }
+    isClosing = false;
+    for (const event of waiting.splice(0)) init.emit(event);
+    schedule(dueAtMs);
+  };
+
+  return {
+    start() {
+      if (state !== 'idle') return;
+      state = 'open';
+      openedAtMs = clock.nowMs();
+      // Discard the startup CPU time, which is not part of the run.
+      init.health.take(openedAtMs);
+      dueAtMs = openedAtMs + WINDOW_MS;
+      schedule(dueAtMs);
+    },
+    dueAtMs: () => dueAtMs,
+    closeEarly() {
+      if (!isClosing) dueAtMs = Math.min(dueAtMs, Math.max(clock.nowMs(), openedAtMs + WINDOW_MS_MIN));
+      schedule(dueAtMs);
+    },
+    add(worker, delta) {
+      reporting.set(worker, delta);
+      const before = deltas.get(worker);
+      deltas.set(worker, before === undefined ? delta : joinDeltas(before, delta));
+      if (!isClosing && clock.nowMs() >= dueAtMs && silent().length === 0) void close();
+    },
+    forget(worker) {
+      if (reporting.delete(worker)) lostParts.add(LOST_PART.worker);
+    },
+    addError(error) {
+      if (errors.length < ERRORS_MAX) errors.push(error);
+    },
+    emitBetweenWindows(event) {
+      if (isClosing) waiting.push(event);
+      else init.emit(event);
+    },
+    stop() {
+      state = 'stopped';
+      cancelTimer();
+    },
+  };
+}

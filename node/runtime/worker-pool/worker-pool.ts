@@ -1,0 +1,346 @@
+// Manages a node's pool of workers. It places each claim on the worker with the lowest declared cost that can hold its
+// connections, starts more workers if none can, forwards meeting facts, grants, scale commands and stops, and reports
+// results to the core.
+//
+// A worker's death is a generator failure: its endpoints count as failed, and its replacement restarts the currently
+// due sessions through the ramp limiter and skips past ones. A worker that does not stop in time is killed, because the
+// owner must generate no load after its deadline (P3).
+
+import type { StartEffect, StopEffect } from '../../core/events.ts';
+import type { Claim } from '../../core/messages.ts';
+import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
+import type { MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
+import type { GroupLoad } from '../../stats/stats-types.ts';
+import type { ClaimId, FromWorker, TimedClientFault, ToWorker } from '../worker/protocol.ts';
+import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
+import type { EventDraft } from '../node-loop.ts';
+import { createWorkerSlot, factMessages, type WorkerSlot } from './worker-slot.ts';
+
+export type WorkerDeltaMessage = Extract<FromWorker, { type: 'delta' }>;
+type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
+
+export interface WorkerPoolInit {
+  /** Initial number of workers. */
+  readonly count: number;
+  readonly spawn: SpawnWorker;
+  readonly clock: RuntimeClock;
+  readonly setup: Omit<SetupMessage, 'type' | 'workerIndex'>;
+  readonly shardOf: (shard: ShardId) => Shard;
+  /** Returns the persistent connections of a shard's endpoints. `connectionsMax` is the limit per worker. */
+  readonly connectionsOf: (shard: Shard) => number;
+  readonly connectionsMax: number;
+  readonly emit: (event: EventDraft) => void;
+  readonly onDelta: (workerIndex: number, delta: WorkerDeltaMessage) => void;
+  readonly onDeath: (workerIndex: number, description: string, lost: readonly GroupLoad[]) => void;
+  readonly onAbortWanted: (message: string) => void;
+  readonly onNote: (level: 'info' | 'warn' | 'error', message: string) => void;
+}
+
+export interface WorkerPool {
+  /** Emits 'prepared' once every worker is ready or one has failed its setup. */
+  prepare(claims: readonly Claim[]): void;
+  provision(claim: Claim, meetings: readonly number[]): void;
+  teardown(claim: Claim, facts: readonly MeetingFacts[]): void;
+  load(start: Extract<StartEffect, { what: 'load' }>): void;
+  stop(stop: StopEffect): void;
+  grant(untilMs: number): void;
+  scale(scale: ScaleCommand): void;
+  meetings(facts: readonly MeetingFacts[]): void;
+  /** Applies a client fault on all workers, including those that start before it ends. */
+  injectFault(trouble: TimedClientFault): void;
+  healFault(id: string): void;
+  /** Requests an immediate delta from every worker. */
+  flush(): void;
+  pids(): number[];
+  close(): void;
+}
+
+/** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
+const STOP_SLACK_MS = 800;
+
+const WATCH_MS = 1_000;
+/** Longer than any garbage collection or burst of starts. It is no longer, because a hung worker generates no load meanwhile. */
+const SILENT_MS_MAX = 10_000;
+
+export const claimIdOf = (claim: Claim): ClaimId => `${claim.shard}.${claim.epoch}`;
+
+export const createWorkerPool = (init: WorkerPoolInit): WorkerPool => new Pool(init);
+
+type TaskResult = Extract<FromWorker, { type: 'provisioned' | 'provision-failed' | 'torn-down' }>;
+
+class Pool implements WorkerPool {
+  readonly #init: WorkerPoolInit;
+  readonly #slots: WorkerSlot[] = [];
+  readonly #facts: MeetingFacts[] = [];
+  readonly #scales: ScaleCommand[] = [];
+  readonly #preparing: (readonly Claim[])[] = [];
+  /** When each worker last sent a message. */
+  readonly #lastMessageMs = new Map<WorkerSlot, number>();
+  #faults: TimedClientFault[] = [];
+  #cancelWatch: () => void = () => {};
+  #problem: string | null = null;
+  #grantUntilMs = 0;
+
+  constructor(init: WorkerPoolInit) {
+    this.#init = init;
+    this.#startUpTo(init.count);
+    this.#watch();
+  }
+
+  #startUpTo(count: number): void {
+    const { spawn, clock, setup } = this.#init;
+    for (let index = this.#slots.length; index < Math.min(count, WORKERS_MAX); index++) {
+      const slot = createWorkerSlot({
+        index,
+        spawn,
+        clock,
+        setup: { type: 'setup', ...setup, workerIndex: index },
+        initialMessages: () => [
+          ...factMessages(this.#facts),
+          { type: 'grant', untilMs: this.#grantUntilMs },
+          ...this.#activeFaults().map((trouble) => ({ type: 'trouble', trouble }) as const),
+        ],
+        onMessage: (from, message) => this.#onMessage(from, message),
+        onDeath: (from, description) => this.#onDeath(from, description),
+        onReady: (from) => this.#resume(from),
+      });
+      this.#slots.push(slot);
+    }
+  }
+
+  prepare(claims: readonly Claim[]): void {
+    const { shardOf, connectionsOf, connectionsMax } = this.#init;
+    const connections = claims.map(({ shard }) => connectionsOf(shardOf(shard)));
+    // A shard cannot be split, so more workers do not help one that is too large for any.
+    const held = connections.map((count) => Math.min(count, connectionsMax));
+    this.#startUpTo(Math.min(workersToHold(held, connectionsMax), claims.length));
+    this.#preparing.push(claims);
+    this.#emitPrepared();
+  }
+
+  provision(claim: Claim, meetings: readonly number[]): void {
+    const slot = this.#leastLoaded();
+    const id = claimIdOf(claim);
+    slot.tasks.set(id, { claim, what: 'provision', meetings: new Set(meetings) });
+    slot.send({ type: 'provision', id, shard: this.#init.shardOf(claim.shard), meetings });
+  }
+
+  teardown(claim: Claim, meetings: readonly MeetingFacts[]): void {
+    // Workers that failed their setup created no meetings and would never respond.
+    if (meetings.length === 0) return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
+    const slot = this.#leastLoaded();
+    const id = claimIdOf(claim);
+    slot.tasks.set(id, { claim, what: 'teardown', meetings: new Set(meetings.map(({ meeting }) => meeting)) });
+    slot.send({ type: 'teardown', id, shard: this.#init.shardOf(claim.shard), meetings });
+  }
+
+  load({ claim, t0Ms, fromMs, restartRatePerS }: Extract<StartEffect, { what: 'load' }>): void {
+    const id = claimIdOf(claim);
+    const shard = this.#init.shardOf(claim.shard);
+    const slot = this.#slotWithCapacity(shard);
+    // The core's rate is for the whole node, and each worker limits its own restarts.
+    const rate = restartRatePerS / this.#slots.length;
+    const message = { type: 'load', id, shard, t0Ms, fromMs, restartRatePerS: rate, scales: [...this.#scales] } as const;
+    slot.loads.set(id, { claim, message, isStopping: false });
+    // A worker that is not ready receives it from `#resume`.
+    if (slot.isReady()) slot.send(message);
+  }
+
+  stop({ claims, graceMs, reason }: StopEffect): void {
+    const wanted = new Set(claims.map(claimIdOf));
+    for (const slot of this.#slots) {
+      const ids = [...slot.loads.keys()].filter((id) => wanted.delete(id));
+      if (ids.length === 0) continue;
+      for (const id of ids) {
+        const load = slot.loads.get(id);
+        if (load !== undefined) load.isStopping = true;
+      }
+      if (slot.isReady()) {
+        slot.send({ type: 'stop', ids, graceMs, reason });
+        this.#killWhenLate(slot, ids, graceMs);
+      } else {
+        this.#onStopped(slot, ids, false);
+      }
+    }
+    const unknown = claims.filter((claim) => wanted.has(claimIdOf(claim)));
+    if (unknown.length > 0) this.#init.emit({ type: 'load-stopped', claims: unknown, finished: false });
+  }
+
+  grant(untilMs: number): void {
+    this.#grantUntilMs = untilMs;
+    this.#broadcast({ type: 'grant', untilMs });
+  }
+
+  scale(scale: ScaleCommand): void {
+    this.#scales.push(scale);
+    this.#broadcast({ type: 'scale', scale });
+  }
+
+  meetings(added: readonly MeetingFacts[]): void {
+    this.#facts.push(...added);
+    for (const message of factMessages(added)) this.#broadcast(message);
+  }
+
+  injectFault(trouble: TimedClientFault): void {
+    this.#faults = [...this.#activeFaults(), trouble];
+    this.#broadcast({ type: 'trouble', trouble });
+  }
+
+  healFault(id: string): void {
+    this.#faults = this.#faults.filter((trouble) => trouble.id !== id);
+    this.#broadcast({ type: 'relieve', id });
+  }
+
+  flush(): void {
+    this.#broadcast({ type: 'flush' });
+  }
+
+  #activeFaults(): TimedClientFault[] {
+    const nowMs = this.#init.clock.nowMs();
+    return this.#faults.filter(({ what, atMs, untilMs }) => (what === 'cut' ? atMs : untilMs) > nowMs);
+  }
+
+  pids(): number[] {
+    return this.#slots.map((slot) => slot.pid()).filter((pid) => pid > 0);
+  }
+
+  close(): void {
+    this.#cancelWatch();
+    for (const slot of this.#slots) slot.close();
+  }
+
+  /** A worker that is not ready receives facts and grants with its initial messages, so queuing them would duplicate them. */
+  #broadcast(message: ToWorker): void {
+    for (const slot of this.#slots) if (slot.isReady()) slot.send(message);
+  }
+
+  #leastLoaded(among: readonly WorkerSlot[] = this.#slots): WorkerSlot {
+    return among.reduce((best, slot) => (costOf(slot) < costOf(best) ? slot : best));
+  }
+
+  /**
+   * Returns the least loaded worker that can hold the shard's connections. Starts a new one if necessary, because a
+   * lost node's shards arrive unplanned.
+   */
+  #slotWithCapacity(shard: Shard): WorkerSlot {
+    const { connectionsOf, connectionsMax } = this.#init;
+    const wanted = Math.min(connectionsOf(shard), connectionsMax);
+    if (wanted === 0) return this.#leastLoaded();
+    const heldBy = (slot: WorkerSlot): number =>
+      [...slot.loads.values()].reduce((sum, { message }) => sum + connectionsOf(message.shard), 0);
+    const find = (): WorkerSlot[] => this.#slots.filter((slot) => heldBy(slot) + wanted <= connectionsMax);
+    if (find().length === 0) this.#startUpTo(this.#slots.length + 1);
+    const candidates = find();
+    return this.#leastLoaded(candidates.length === 0 ? this.#slots : candidates);
+  }
+
+  #emitPrepared(): void {
+    if (this.#problem === null && !this.#slots.every((slot) => slot.isReady())) return;
+    for (const claims of this.#preparing.splice(0)) this.#init.emit({ type: 'prepared', claims, problem: this.#problem });
+  }
+
+  #onMessage(slot: WorkerSlot, message: FromWorker): void {
+    this.#lastMessageMs.set(slot, this.#init.clock.nowMs());
+    switch (message.type) {
+      case 'ready':
+        return this.#emitPrepared();
+      case 'setup-failed':
+        this.#problem ??= message.message;
+        return this.#emitPrepared();
+      case 'provisioned':
+      case 'provision-failed':
+      case 'torn-down':
+        return this.#onTaskResult(slot, message);
+      case 'stopped':
+        return this.#onStopped(slot, message.ids, message.finished);
+      case 'delta':
+        slot.lastLoad = message.load;
+        return this.#init.onDelta(slot.index, message);
+      case 'abort-wanted':
+        return this.#init.onAbortWanted(message.message);
+      case 'note':
+        return this.#init.onNote(message.level, message.message);
+    }
+  }
+
+  #onTaskResult(slot: WorkerSlot, message: TaskResult): void {
+    const { emit } = this.#init;
+    const task = slot.tasks.get(message.id);
+    if (task === undefined) return;
+    const { claim } = task;
+    if (message.type === 'provisioned') {
+      for (const { meeting } of message.facts) task.meetings.delete(meeting);
+      if (task.meetings.size === 0) slot.tasks.delete(message.id);
+      emit({ type: 'meetings-provisioned', claim, facts: message.facts });
+      return;
+    }
+    slot.tasks.delete(message.id);
+    if (message.type === 'torn-down') emit({ type: 'torn-down', claim, meetings: message.meetings, failures: message.failures });
+    else emit({ type: 'provision-failed', claim, message: message.message });
+  }
+
+  #onStopped(slot: WorkerSlot, ids: readonly ClaimId[], finished: boolean): void {
+    const claims: Claim[] = [];
+    for (const id of ids) {
+      const running = slot.loads.get(id);
+      if (running === undefined) continue;
+      slot.loads.delete(id);
+      claims.push(running.claim);
+    }
+    if (claims.length > 0) this.#init.emit({ type: 'load-stopped', claims, finished });
+  }
+
+  #onDeath(slot: WorkerSlot, description: string): void {
+    const { emit, onDeath } = this.#init;
+    onDeath(slot.index, description, slot.lastLoad);
+    const stopping = [...slot.loads].filter(([, load]) => load.isStopping).map(([id]) => id);
+    this.#onStopped(slot, stopping, false);
+    for (const [id, task] of slot.tasks) {
+      slot.tasks.delete(id);
+      const message = `the worker that was handling it died (${description})`;
+      if (task.what === 'provision') emit({ type: 'provision-failed', claim: task.claim, message });
+      else emit({ type: 'torn-down', claim: task.claim, meetings: [], failures: task.meetings.size });
+    }
+  }
+
+  /** Gives a restarted worker what its predecessor was running. */
+  #resume(slot: WorkerSlot): void {
+    for (const { message } of slot.loads.values()) {
+      const fromMs = Math.max(message.fromMs, this.#init.clock.nowMs() - message.t0Ms);
+      slot.send({ ...message, fromMs, scales: [...this.#scales] });
+    }
+  }
+
+  /** A worker reports every second. One that hangs no longer serves its endpoints, and is replaced as if it had died. */
+  #watch(): void {
+    const { clock, onNote } = this.#init;
+    const setMs = clock.nowMs();
+    this.#cancelWatch = clock.after(WATCH_MS, () => {
+      const nowMs = clock.nowMs();
+      // After a pause of this process, the workers' messages are still unread, so their silence does not count.
+      const hasPaused = nowMs - setMs > WATCH_MS * 2;
+      for (const slot of this.#slots) {
+        if (hasPaused || !slot.isReady() || !this.#lastMessageMs.has(slot)) this.#lastMessageMs.set(slot, nowMs);
+        if (nowMs - (this.#lastMessageMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;
+        onNote('error', `worker ${slot.index} has been silent for ${SILENT_MS_MAX / 1000} s and is being killed`);
+        slot.kill();
+      }
+      this.#watch();
+    });
+  }
+
+  #killWhenLate(slot: WorkerSlot, ids: readonly ClaimId[], graceMs: number): void {
+    this.#init.clock.after(graceMs + STOP_SLACK_MS, () => {
+      if (!ids.some((id) => slot.loads.get(id)?.isStopping)) return;
+      this.#init.onNote('error', `worker ${slot.index} did not stop its endpoints in time and is being killed`);
+      slot.kill();
+    });
+  }
+}
+
+/** Returns the declared cost of a worker's loads. A task counts as the smallest possible load. */
+function costOf(slot: WorkerSlot): number {
+  let cost = slot.tasks.size;
+  for (const { message } of slot.loads.values()) cost += message.shard.costMillicores;
+  return cost;
+}

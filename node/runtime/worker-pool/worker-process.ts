@@ -1,0 +1,87 @@
+// Starts one worker process with an IPC channel to its node. A worker must not outlive its node, so it exits when the
+// channel closes. Where `setpriv` is available, the kernel also kills it with its parent, which covers a worker that is
+// stuck in a loop.
+
+import { spawn } from 'node:child_process';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { stripVTControlCharacters } from 'node:util';
+import { killedWithParent } from '../../base/programs/setpriv.ts';
+import type { SpawnWorker } from '../dependencies.ts';
+
+export interface WorkerProcessInit {
+  /** worker.ts, or worker.mjs next to the bundle. */
+  readonly scriptPath: string;
+  /** File for the worker's stdout and stderr. It normally prints nothing. */
+  readonly logPath: string;
+  readonly runtimePath: string;
+}
+
+/**
+ * Under load, V8 would grow the young generation to three times 16 MB and keep it, which is half the memory of 2,000
+ * phones. Halving it has no measurable CPU cost.
+ */
+export const WORKER_FLAGS: readonly string[] = ['--max-semi-space-size=8'];
+
+const READ_BYTES_MAX = 64 * 1024;
+/** Together these keep the output within the 4,096 bytes that a message in the swarm's log may have. */
+const LINES_MAX = 5;
+const LINE_LENGTH_MAX = 200;
+/** Blank lines, stack frames, and the carets and version line that Node prints around an uncaught error. */
+const NOISE = /^(|at .*|\^+|Node\.js v.*)$/;
+
+/**
+ * Returns the first lines that were added to the log after `offset`, as one line without control codes. The workers of a
+ * node share the log and usually fail alike, so repeated lines are dropped.
+ */
+function outputSince(logPath: string, offset: number): string {
+  const buffer = Buffer.alloc(READ_BYTES_MAX);
+  try {
+    const fd = openSync(logPath, 'r');
+    const length = readSync(fd, buffer, 0, buffer.length, offset);
+    closeSync(fd);
+    const lines = stripVTControlCharacters(buffer.toString('utf8', 0, length))
+      .split('\n')
+      .map((line) =>
+        line
+          .replace(/\p{Cc}/gu, ' ')
+          .trim()
+          .slice(0, LINE_LENGTH_MAX),
+      )
+      .filter((line) => !NOISE.test(line));
+    return [...new Set(lines)].slice(0, LINES_MAX).join(' | ');
+  } catch {
+    // The exit must be reported even if the log has been removed.
+    return '';
+  }
+}
+
+export function createWorkerSpawner(init: WorkerProcessInit): SpawnWorker {
+  return (_workerIndex, handlers) => {
+    const logFd = openSync(init.logPath, 'a', 0o600);
+    const logOffset = fstatSync(logFd).size;
+    const [command = '', ...args] = killedWithParent([init.runtimePath, ...WORKER_FLAGS, init.scriptPath]);
+    const child = spawn(command, args, { stdio: ['ignore', logFd, logFd, 'ipc'], serialization: 'advanced' });
+    closeSync(logFd);
+    let isGone = false;
+    const gone = (description: string): void => {
+      if (isGone) return;
+      isGone = true;
+      handlers.exit(description, outputSince(init.logPath, logOffset));
+    };
+    child.on('message', (message) => handlers.message(message as Parameters<typeof handlers.message>[0]));
+    child.on('error', (error) => {
+      // A failed send on a closed channel arrives here too; only a process that never started has no pid.
+      if (child.pid === undefined) gone(`could not start: ${error.message}`);
+    });
+    child.on('exit', (code, signal) => gone(signal === null ? `exit code ${code}` : `signal ${signal}`));
+    return {
+      pid: child.pid ?? -1,
+      send: (message) => {
+        if (child.connected) child.send(message, () => {});
+      },
+      kill: () => {
+        child.kill('SIGKILL');
+      },
+    };
+  };
+}

@@ -1,0 +1,136 @@
+// Supervises one worker: starts its process, queues messages until it is ready, and restarts it when it dies. The slot
+// keeps the worker's claims and tasks, so that the pool (worker-pool.ts) can give them to the replacement. Restarts use
+// exponential backoff, so that a scenario that kills its workers immediately does not become a fork bomb.
+
+import { exponentialBackoff } from '../../base/backoff.ts';
+import type { Claim } from '../../core/messages.ts';
+import type { MeetingFacts } from '../../plan/plan-types.ts';
+import type { GroupLoad } from '../../stats/stats-types.ts';
+import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
+import type { RuntimeClock, SpawnWorker, WorkerLink } from '../dependencies.ts';
+
+export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
+
+export interface RunningLoad {
+  readonly claim: Claim;
+  readonly message: LoadMessage;
+  /** Set once a stop was requested. If the worker then crashes, the load is not restarted. */
+  isStopping: boolean;
+}
+export interface RunningTask {
+  readonly claim: Claim;
+  readonly what: 'provision' | 'teardown';
+  /** Meetings that have no result yet. */
+  readonly meetings: Set<number>;
+}
+
+export interface WorkerSlot {
+  readonly index: number;
+  readonly loads: Map<ClaimId, RunningLoad>;
+  readonly tasks: Map<ClaimId, RunningTask>;
+  /** The load that it reported last, which is lost if it dies. */
+  lastLoad: readonly GroupLoad[];
+  readonly isReady: () => boolean;
+  readonly pid: () => number;
+  readonly send: (message: ToWorker) => void;
+  /** Ends the process without a restart. */
+  readonly close: () => void;
+  /** Kills the process, which is then restarted. */
+  readonly kill: () => void;
+}
+
+export interface WorkerSlotInit {
+  readonly index: number;
+  readonly spawn: SpawnWorker;
+  readonly clock: RuntimeClock;
+  readonly setup: ToWorker;
+  /** Returns the state that every started or restarted worker needs after its setup: meeting facts and the grant. */
+  readonly initialMessages: () => readonly ToWorker[];
+  readonly onMessage: (slot: WorkerSlot, message: FromWorker) => void;
+  /** Called when the process dies unexpectedly, before the replacement starts. */
+  readonly onDeath: (slot: WorkerSlot, description: string) => void;
+  readonly onReady: (slot: WorkerSlot) => void;
+}
+
+const restartMs = exponentialBackoff({ firstMs: 200, maxMs: 10_000 });
+/** Grace period between the 'exit' message and SIGKILL. */
+const EXIT_MS_MAX = 1_000;
+
+export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
+  let link: WorkerLink | null = null;
+  let isReady = false;
+  let isClosed = false;
+  let hasStarted = false;
+  let deaths = 0;
+  let held: ToWorker[] = [];
+  let cancelTimer: () => void = () => {};
+
+  const start = (): void => {
+    isReady = false;
+    link = init.spawn(init.index, { message: onMessage, exit: onExit });
+    link.send(init.setup);
+  };
+
+  const onMessage = (message: FromWorker): void => {
+    if (message.type === 'ready' && link !== null) {
+      isReady = true;
+      hasStarted = true;
+      for (const each of [...init.initialMessages(), ...held]) link.send(each);
+      held = [];
+      init.onReady(slot);
+    }
+    init.onMessage(slot, message);
+  };
+
+  const onExit = (description: string, output = ''): void => {
+    link = null;
+    isReady = false;
+    cancelTimer();
+    if (isClosed) return;
+    // A worker that never became ready fails the setup, unless it already has load, in which case it is restarted like
+    // any other.
+    if (!hasStarted && slot.loads.size === 0) {
+      const message = `a worker process exited at startup (${description})${output === '' ? '' : `: ${output}`}`;
+      init.onMessage(slot, { type: 'setup-failed', message });
+    }
+    init.onDeath(slot, description);
+    // Discard queued messages: tasks have already failed, and the pool resends loads to the replacement.
+    held = [];
+    slot.lastLoad = [];
+    deaths += 1;
+    cancelTimer = init.clock.after(restartMs(deaths, 1), start);
+  };
+
+  const slot: WorkerSlot = {
+    index: init.index,
+    loads: new Map(),
+    tasks: new Map(),
+    lastLoad: [],
+    isReady: () => isReady,
+    pid: () => link?.pid ?? -1,
+    send(message) {
+      if (isReady && link !== null) link.send(message);
+      else held.push(message);
+    },
+    close() {
+      isClosed = true;
+      cancelTimer();
+      link?.send({ type: 'exit' });
+      cancelTimer = init.clock.after(EXIT_MS_MAX, () => link?.kill());
+    },
+    kill: () => link?.kill(),
+  };
+  start();
+  return slot;
+}
+
+/** Meeting facts per message. A run with tens of thousands of meetings would otherwise need one huge message. */
+const FACTS_PER_MESSAGE = 500;
+
+export function factMessages(facts: readonly MeetingFacts[]): ToWorker[] {
+  const messages: ToWorker[] = [];
+  for (let first = 0; first < facts.length; first += FACTS_PER_MESSAGE) {
+    messages.push({ type: 'meetings', facts: facts.slice(first, first + FACTS_PER_MESSAGE) });
+  }
+  return messages;
+}

@@ -1,0 +1,258 @@
+// Runs the load of one claim: starts each session of its shard when due, and stops it as planned. A single timer waits
+// for the next start, and a session that needs its meeting's facts starts when they arrive. A claim that is taken over
+// in mid-run (fromMs > 0) skips past sessions, and restarts the active ones through the worker's ramp limiter instead
+// of in a burst.
+//
+// The claim is finished when no session is pending or running. If a scale command has reduced the load, it lasts until
+// its planned end, because a paused load may be resumed.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import type { LeaveReason } from '../../api/endpoint.ts';
+import type { PlannedSession, Shard } from '../../plan/plan-types.ts';
+import type { OnSessionEnd, RunningSession } from './endpoint-session.ts';
+import { SLICE_SIZE } from './start-slices.ts';
+import type { Timers } from './timers.ts';
+
+export interface ClaimLoad {
+  readonly id: string;
+  readonly shard: Shard;
+  readonly begin: () => void;
+  /** Returns the number of sessions planned to be active now. `onChange` receives each change since the last call. */
+  readonly owned: (nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void) => number;
+  /** Returns whether all planned sessions have ended. */
+  readonly isOver: (nowMs: number) => boolean;
+  /** Returns whether the claim was stopped early, in which case another node may continue it. */
+  readonly isStopping: () => boolean;
+  readonly activeCount: () => number;
+  readonly running: () => RunningSession[];
+  /** Call when the facts of these meetings have arrived. */
+  readonly meetingsKnown: (meetings: ReadonlySet<number>) => void;
+  /**
+   * Replaces the planned sessions after a scale command. Running sessions that are no longer planned leave, and newly
+   * planned ones start.
+   */
+  readonly replan: (sessions: readonly PlannedSession[], isReduced: boolean) => void;
+  /** Starts no more sessions, and tells the running ones to leave. */
+  readonly stop: (reason: LeaveReason, graceMs: number) => void;
+}
+
+export interface ClaimInit {
+  readonly id: string;
+  readonly shard: Shard;
+  /** Ordered by startMs. */
+  readonly sessions: readonly PlannedSession[];
+  /** Whether a scale command has reduced the load below the plan. A later one may raise it again. */
+  readonly isReduced: boolean;
+  readonly t0Ms: number;
+  readonly fromMs: number;
+  readonly timers: Timers;
+  /** Reserves and returns the next time at which a restart is allowed. */
+  readonly takeRestart: () => number;
+  /** Returns the delay for the next endpoint of the step at `startMs` (start-slices.ts). */
+  readonly sliceDelayMs: (startMs: number) => number;
+  readonly isMeetingKnown: (meeting: number) => boolean;
+  readonly start: (session: PlannedSession, dueMs: number, onGone: OnSessionEnd) => RunningSession;
+  readonly gracefulStopMs: number;
+  /** Called once, when all planned sessions have ended (`finished`) or stop() has completed. */
+  readonly onEnd: (finished: boolean) => void;
+}
+
+/** Nothing starts before begin(), so that the owner can register the claim first. */
+export function createClaimLoad(init: ClaimInit): ClaimLoad {
+  return new ClaimRunner(init);
+}
+
+/** Packs slot and session index into one number, which identifies a running session across replanning. */
+const keyOf = (session: PlannedSession): number => session.sessionIndex * 2 ** 32 + session.endpointIndex;
+
+class ClaimRunner implements ClaimLoad {
+  readonly id: string;
+  readonly shard: Shard;
+  readonly #init: ClaimInit;
+  readonly #active = new Map<number, RunningSession>();
+  /** Sessions whose meeting is not yet known, by meeting. */
+  readonly #waiting = new Map<number, PlannedSession[]>();
+  /** The highest session index started in each slot, so that replanning does not start it again. */
+  readonly #startedSession = new Map<number, number>();
+  #sessions: readonly PlannedSession[];
+  #stopsMs: Float64Array;
+  #next = 0;
+  /** When the next session starts, once it has been assigned a slice. */
+  #nextDueMs: number | null = null;
+  /** Endpoints that a scale command adds do not count as late for the time before that command. */
+  #replannedMs = Number.NEGATIVE_INFINITY;
+  #ownedStarts = 0;
+  #ownedStops = 0;
+  /** Sessions waiting for their turn to restart. */
+  readonly #restarting = new Set<number>();
+  #entry: TimerEntry | null = null;
+  #isStopping = false;
+  #hasEnded = false;
+  #isReduced: boolean;
+
+  constructor(init: ClaimInit) {
+    this.#init = init;
+    this.id = init.id;
+    this.shard = init.shard;
+    this.#sessions = init.sessions;
+    this.#isReduced = init.isReduced;
+    this.#stopsMs = sortedStops(init.sessions);
+  }
+
+  begin(): void {
+    const { fromMs, t0Ms } = this.#init;
+    const isTakenOver = fromMs > 0;
+    for (; isTakenOver && this.#next < this.#sessions.length; this.#next++) {
+      const session = this.#sessions[this.#next] as PlannedSession;
+      if (session.startMs >= fromMs) break;
+      if (session.stopMs > fromMs) this.#restart(session, t0Ms);
+    }
+    this.#startDue();
+  }
+
+  owned(nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void): number {
+    const atMs = nowMs - this.#init.t0Ms;
+    for (; this.#ownedStarts < this.#sessions.length; this.#ownedStarts++) {
+      const { startMs } = this.#sessions[this.#ownedStarts] as PlannedSession;
+      if (startMs > atMs) break;
+      onChange?.(startMs, 1);
+    }
+    for (; this.#ownedStops < this.#stopsMs.length; this.#ownedStops++) {
+      const stopMs = this.#stopsMs[this.#ownedStops] as number;
+      if (stopMs > atMs) break;
+      onChange?.(stopMs, -1);
+    }
+    return this.#ownedStarts - this.#ownedStops;
+  }
+
+  isOver(nowMs: number): boolean {
+    return (this.#stopsMs.at(-1) ?? 0) <= nowMs - this.#init.t0Ms;
+  }
+
+  isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  activeCount(): number {
+    return this.#active.size;
+  }
+
+  running(): RunningSession[] {
+    return [...this.#active.values()];
+  }
+
+  meetingsKnown(meetings: ReadonlySet<number>): void {
+    for (const meeting of meetings) {
+      const sessions = this.#waiting.get(meeting) ?? [];
+      this.#waiting.delete(meeting);
+      for (const session of sessions) this.#begin(session, this.#init.t0Ms + session.startMs);
+    }
+  }
+
+  replan(sessions: readonly PlannedSession[], isReduced: boolean): void {
+    if (this.#isStopping) return;
+    this.#isReduced = isReduced;
+    const { timers, t0Ms, gracefulStopMs } = this.#init;
+    this.#replannedMs = timers.nowMs();
+    const atMs = this.#replannedMs - t0Ms;
+    const wanted = new Map(sessions.map((session) => [keyOf(session), session]));
+    for (const [key, running] of this.#active) {
+      const session = wanted.get(key);
+      if (session === undefined || session.stopMs <= atMs) running.leave('leave', gracefulStopMs);
+      else running.leaveAt(t0Ms + session.stopMs);
+    }
+    this.#waiting.clear();
+    this.#sessions = sessions.filter((session) => session.stopMs > atMs || this.#active.has(keyOf(session)));
+    this.#stopsMs = sortedStops(this.#sessions);
+    this.#next = 0;
+    this.#nextDueMs = null;
+    this.#ownedStarts = 0;
+    this.#ownedStops = 0;
+    this.#startDue();
+  }
+
+  stop(reason: LeaveReason, graceMs: number): void {
+    if (this.#hasEnded) return;
+    this.#isStopping = true;
+    this.#sleep(null);
+    this.#waiting.clear();
+    for (const running of [...this.#active.values()]) running.leave(reason, graceMs);
+    this.#endWhenDone();
+  }
+
+  /** Starts the due sessions and sleeps until the next start. After each slice, the worker serves its sockets first. */
+  #startDue(): void {
+    const { timers, t0Ms } = this.#init;
+    const sleepUntil = (atMs: number): void => this.#sleep(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
+    this.#sleep(null);
+    for (let started = 0; !this.#isStopping && this.#next < this.#sessions.length; this.#next++) {
+      const session = this.#sessions[this.#next] as PlannedSession;
+      if (t0Ms + session.startMs > timers.nowMs()) return sleepUntil(t0Ms + session.startMs);
+      if (!this.#isNew(session)) continue;
+      const dueMs = this.#nextDueMs ?? this.#scheduledMs(session);
+      const mustWait = dueMs > timers.nowMs() || started++ >= SLICE_SIZE;
+      this.#nextDueMs = mustWait ? dueMs : null;
+      if (mustWait) return sleepUntil(dueMs);
+      this.#begin(session, dueMs);
+    }
+    this.#endWhenDone();
+  }
+
+  /**
+   * Returns the planned start of the next session, or its slice if it is part of a step. A short session keeps at least
+   * half its length.
+   */
+  #scheduledMs({ startMs, stopMs }: PlannedSession): number {
+    const isInStep = this.#sessions[this.#next - 1]?.startMs === startMs;
+    return this.#init.t0Ms + startMs + (isInStep ? Math.min(this.#init.sliceDelayMs(startMs), (stopMs - startMs) / 2) : 0);
+  }
+
+  #isNew(session: PlannedSession): boolean {
+    return (this.#startedSession.get(session.endpointIndex) ?? -1) < session.sessionIndex && !this.#restarting.has(keyOf(session));
+  }
+
+  #restart(session: PlannedSession, t0Ms: number): void {
+    const { timers, takeRestart } = this.#init;
+    const atMs = takeRestart();
+    this.#restarting.add(keyOf(session));
+    timers.at(atMs, () => {
+      this.#restarting.delete(keyOf(session));
+      if (!this.#isStopping && t0Ms + session.stopMs > atMs) this.#begin(session, atMs);
+      this.#endWhenDone();
+    });
+  }
+
+  #begin(session: PlannedSession, dueMs: number): void {
+    const { timers, t0Ms, shard, isMeetingKnown, start } = this.#init;
+    if (this.#isStopping || t0Ms + session.stopMs <= timers.nowMs()) return this.#endWhenDone();
+    if (shard.needsMeetings && session.meetingIndex >= 0 && !isMeetingKnown(session.meetingIndex)) {
+      const others = this.#waiting.get(session.meetingIndex) ?? [];
+      this.#waiting.set(session.meetingIndex, [...others, session]);
+      return;
+    }
+    this.#startedSession.set(session.endpointIndex, session.sessionIndex);
+    this.#active.set(keyOf(session), start(session, dueMs, this.#onSessionEnd));
+  }
+
+  readonly #onSessionEnd: OnSessionEnd = (session) => {
+    this.#active.delete(keyOf(session));
+    this.#endWhenDone();
+  };
+
+  #sleep(entry: TimerEntry | null): void {
+    if (this.#entry !== null) this.#init.timers.cancel(this.#entry);
+    this.#entry = entry;
+  }
+
+  #endWhenDone(): void {
+    const isDone = this.#isStopping || (this.#next >= this.#sessions.length && this.#waiting.size === 0 && this.#restarting.size === 0);
+    if (!isDone || this.#active.size > 0 || this.#hasEnded) return;
+    const { timers, t0Ms } = this.#init;
+    const endMs = t0Ms + this.shard.stopMs;
+    if (this.#isReduced && !this.#isStopping && timers.nowMs() < endMs) return this.#sleep(timers.at(endMs, () => this.#endWhenDone()));
+    this.#hasEnded = true;
+    this.#init.onEnd(!this.#isStopping);
+  }
+}
+
+const sortedStops = (sessions: readonly PlannedSession[]): Float64Array => Float64Array.from(sessions, (session) => session.stopMs).sort();

@@ -1,0 +1,71 @@
+// Applies client-side faults in one worker. It starts and ends them on its own timers, so that none outlasts its
+// duration if the node hangs. It also determines which faults affect an endpoint, including one that starts during a
+// fault.
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+import type { Impairment } from '../../plan/impairment.ts';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import { endpointRanker } from '../../plan/client-fault.ts';
+import type { RunningSession } from './endpoint-session.ts';
+import type { TimedClientFault } from './protocol.ts';
+
+export interface ClientFaults {
+  readonly add: (fault: TimedClientFault) => void;
+  /** Ends a fault, or cancels one that has not begun. */
+  readonly end: (id: string) => void;
+  readonly impairmentsOf: (session: PlannedSession) => Impairment[];
+}
+
+export interface ClientFaultsInit {
+  readonly clock: Pick<Clock, 'at' | 'cancel'>;
+  /** By group index. */
+  readonly groupNames: readonly string[];
+  readonly running: () => readonly Pick<RunningSession, 'planned' | 'cut' | 'reimpair'>[];
+}
+
+interface ScheduledFault {
+  readonly affects: (session: PlannedSession) => boolean;
+  /** Null until the fault begins. */
+  impairment: Impairment | null;
+  timer: TimerEntry;
+}
+
+export function createClientFaults({ clock, groupNames, running }: ClientFaultsInit): ClientFaults {
+  const known = new Map<string, ScheduledFault>();
+  const affectedBy = ({ affects }: ScheduledFault) => running().filter(({ planned: session }) => affects(session));
+
+  function begin({ id, what, untilMs }: TimedClientFault, fault: ScheduledFault): void {
+    if (what === 'cut') {
+      known.delete(id);
+      for (const session of affectedBy(fault)) session.cut();
+      return;
+    }
+    fault.impairment = what;
+    fault.timer = clock.at(untilMs, () => end(id));
+    for (const session of affectedBy(fault)) session.reimpair();
+  }
+
+  function end(id: string): void {
+    const fault = known.get(id);
+    if (fault === undefined) return;
+    known.delete(id);
+    clock.cancel(fault.timer);
+    if (fault.impairment !== null) for (const session of affectedBy(fault)) session.reimpair();
+  }
+
+  return {
+    add(timed) {
+      const { id, groups, share, seed, atMs } = timed;
+      const rankByGroup = groupNames.map((name, index) => (groups.includes(name) ? endpointRanker('fault', seed, index) : null));
+      const fault: ScheduledFault = {
+        affects: ({ groupIndex, endpointIndex }) => (rankByGroup[groupIndex]?.(endpointIndex) ?? 1) < share,
+        impairment: null,
+        timer: clock.at(atMs, () => begin(timed, fault)),
+      };
+      known.set(id, fault);
+    },
+    end,
+    impairmentsOf: (session) =>
+      [...known.values()].flatMap(({ affects, impairment }) => (impairment !== null && affects(session) ? [impairment] : [])),
+  };
+}

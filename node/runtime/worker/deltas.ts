@@ -1,0 +1,130 @@
+// Sends a worker's deltas to its node: once per second, everything recorded since the previous one. Due times are
+// absolute (start + n seconds), so a late delta does not delay the later ones, and its lateness reveals a blocked event
+// loop.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { Statistics } from '../../stats/stats.ts';
+import type { GroupLoad, Series, Tags } from '../../stats/stats-types.ts';
+import type { ClaimLoad } from './claim-load.ts';
+import type { WorkerGroup } from './group.ts';
+import type { HealthMeter } from './health.ts';
+import type { FromWorker, WorkerHealth } from './protocol.ts';
+import type { Timers } from './timers.ts';
+
+export interface DeltaReporter {
+  /** `windowDueAtMs` is a time at which the node closes a window. Without it, the first delta is due in one second. */
+  readonly start: (windowDueAtMs?: number) => void;
+  /** Sends a delta immediately. */
+  readonly flush: () => void;
+  readonly close: () => void;
+}
+
+export interface DeltaReporterInit {
+  readonly timers: Timers;
+  readonly statistics: Statistics;
+  readonly health: HealthMeter;
+  readonly send: (message: FromWorker) => void;
+  readonly groups: () => readonly WorkerGroup[];
+  readonly claims: () => readonly ClaimLoad[];
+  /** Returns the claims that ended since the last call. */
+  readonly takeEnded: () => readonly ClaimLoad[];
+}
+
+const PERIOD_MS = 1000;
+/** A delta is sent this long before its window closes, so that it arrives in time. */
+const AHEAD_MS = 50;
+
+export function createDeltaReporter({ timers, statistics, health, send, groups, claims, takeEnded }: DeltaReporterInit): DeltaReporter {
+  let entry: TimerEntry | null = null;
+
+  const deliver = (nowMs: number, workerHealth: WorkerHealth): void => {
+    const parts = groups().flatMap((group) => group.parts);
+    for (const { factory } of parts) factory.flush?.();
+    const { series, errors } = statistics.snapshot();
+    for (const { factory } of parts) series.push(...(factory.takeSeries?.() ?? []));
+    for (const { sessions } of groups()) series.push(...sessions.takeMeetings());
+    const { load, levels } = loadOf(groups(), claims(), takeEnded(), nowMs);
+    send({ type: 'delta', series: [...series, ...levels], errors, load, health: workerHealth });
+  };
+  const sleepUntil = (atMs: number): void => {
+    entry = timers.at(atMs, () => {
+      const nowMs = timers.nowMs();
+      deliver(nowMs, health.take(nowMs, nowMs - atMs));
+      // After a pause of several seconds, one delta covers them all.
+      const missed = Math.floor((nowMs - atMs) / PERIOD_MS);
+      sleepUntil(atMs + (missed + 1) * PERIOD_MS);
+    });
+  };
+  return {
+    start(windowDueAtMs) {
+      const nowMs = timers.nowMs();
+      const phaseMs = windowDueAtMs === undefined ? nowMs : windowDueAtMs - AHEAD_MS;
+      sleepUntil(phaseMs + (Math.floor((nowMs - phaseMs) / PERIOD_MS) + 1) * PERIOD_MS);
+    },
+    flush: () => deliver(timers.nowMs(), health.peek()),
+    close() {
+      if (entry !== null) timers.cancel(entry);
+      entry = null;
+    },
+  };
+}
+
+interface Change {
+  readonly atMs: number;
+  readonly by: 1 | -1;
+}
+
+/** Returns the peak level during the changes that led to the current `level`. */
+function peakBefore(level: number, changes: readonly Change[]): number {
+  let before = changes.reduce((sum, { by }) => sum - by, level);
+  let peak = before;
+  // At equal times, stops come first, so that an endpoint does not overlap the one that it replaces.
+  for (const { by } of changes.toSorted((left, right) => left.atMs - right.atMs || left.by - right.by)) {
+    before += by;
+    peak = Math.max(peak, before);
+  }
+  return peak;
+}
+
+/**
+ * Returns the load per group. Started, finished and failed are counts since the last call; active and owned are current
+ * values, and `levels` has their peaks since then. Claims that ended since are listed too, because whether the samples
+ * count depends on the rightful owner.
+ */
+function loadOf(
+  groups: readonly WorkerGroup[],
+  claims: readonly ClaimLoad[],
+  ended: readonly ClaimLoad[],
+  nowMs: number,
+): { load: GroupLoad[]; levels: Series[] } {
+  const load: GroupLoad[] = [];
+  const levels: Series[] = [];
+  const all: Change[] = [];
+  // Otherwise load that another node continues would be counted on both nodes within the same second.
+  const isHandedOver = ended.some((claim) => claim.isStopping());
+  const addLevel = (metric: string, tags: Tags, last: number, peak: number): void => {
+    levels.push({ metric, tags, data: { kind: 'gauge', last, min: last, max: isHandedOver ? last : peak } });
+  };
+  groups.forEach(({ name, load: counts }, groupIndex) => {
+    const isOwn = ({ shard }: ClaimLoad): boolean => shard.groupIndex === groupIndex;
+    const own = claims.filter(isOwn);
+    const { active, activePeak, started, finished, failed } = counts;
+    Object.assign(counts, { activePeak: active, started: 0, finished: 0, failed: 0 });
+    if (own.length === 0 && activePeak + started + finished + failed === 0) return;
+    const changes: Change[] = [];
+    const owned = own.reduce((sum, claim) => sum + claim.owned(nowMs, (atMs, by) => changes.push({ atMs, by })), 0);
+    const ids = new Set([...own, ...ended.filter(isOwn)].map(({ id }) => id));
+    load.push({ group: name, owned, active, started, finished, failed, claims: [...ids] });
+    addLevel(METRIC.planned, { group: name }, owned, peakBefore(owned, changes));
+    addLevel(METRIC.active, { group: name }, active, activePeak);
+    all.push(...changes);
+  });
+  const together = groups[0]?.all;
+  if (together === undefined || load.length === 0) return { load, levels };
+  const owned = load.reduce((sum, group) => sum + group.owned, 0);
+  addLevel(METRIC.planned, {}, owned, peakBefore(owned, all));
+  addLevel(METRIC.active, {}, together.active, together.activePeak);
+  together.activePeak = together.active;
+  return { load, levels };
+}

@@ -1,0 +1,259 @@
+// Runs one endpoint session: the endpoint is created when due, aborted at its planned leave or at a drain, and finished
+// when run() resolves. The events that it reports (joined, failed, broken) are counted under its group. An endpoint
+// that throws or exceeds its grace period has violated its contract, which is attributed to the generator and never to
+// the target.
+
+import type { TimerEntry } from '../../base/clock.ts';
+import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
+import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../../api/endpoint.ts';
+import { ImpairedLink } from '../../api/impaired-link.ts';
+import type { Impairment } from '../../plan/impairment.ts';
+import type { PlannedSession } from '../../plan/plan-types.ts';
+import type { ScoredMedia } from '../../stats/session-rows.ts';
+import type { GroupPart, WorkerGroup } from './group.ts';
+import type { SessionState } from './session-counters.ts';
+import type { Timers } from './timers.ts';
+
+export interface RunningSession {
+  readonly planned: PlannedSession;
+  /** Tells the endpoint to leave. Only the first call has an effect. */
+  readonly leave: (reason: LeaveReason, graceMs: number) => void;
+  /** Reschedules the planned leave. */
+  readonly leaveAt: (atMs: number) => void;
+  readonly cut: () => void;
+  /** Reapplies the impairments after one has begun or ended. */
+  readonly reimpair: () => void;
+}
+
+/** State shared by all sessions of a claim. */
+export interface SessionScope {
+  readonly group: WorkerGroup;
+  readonly timers: Timers;
+  readonly share: EndpointPartition;
+  readonly seed: number;
+  readonly runStartMs: number;
+  /** Returns the impairments that faults currently apply to a session. */
+  readonly impairmentsOf: (planned: PlannedSession) => readonly Impairment[];
+  readonly valuesOf: (planned: PlannedSession) => Readonly<Record<string, string>>;
+}
+
+/** Called once per session, when its endpoint has finished or been abandoned. */
+export type OnSessionEnd = (planned: PlannedSession) => void;
+
+/** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
+const OVERSTAY_MS = 600;
+
+/**
+ * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
+ * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
+ */
+class EndpointSession implements RunningSession, EndpointContext {
+  readonly planned: PlannedSession;
+  readonly dueMs: number;
+  leaving: LeaveReason | null = null;
+  readonly #scope: SessionScope;
+  readonly #onEnd: OnSessionEnd;
+  #endpoint: Endpoint | null = null;
+  #values: Readonly<Record<string, string>> | null = null;
+  #rng: Rng | null = null;
+  #link: ImpairedLink | null = null;
+  #controller: AbortController | null = null;
+  /** Timer for the planned leave and, after that, for the end of the grace period. */
+  #stop: TimerEntry;
+  #graceMs: number;
+  #session: SessionState = 'none';
+  #isJoined = false;
+  #hasFailed = false;
+  #hasEnded = false;
+
+  constructor(scope: SessionScope, planned: PlannedSession, dueMs: number, onEnd: OnSessionEnd) {
+    this.#scope = scope;
+    this.planned = planned;
+    this.dueMs = dueMs;
+    this.#onEnd = onEnd;
+    this.#graceMs = scope.group.gracefulStopMs;
+    this.#stop = this.#planLeave(this.stopAtMs);
+  }
+
+  get endpointIndex(): number {
+    return this.planned.endpointIndex;
+  }
+  get sessionIndex(): number {
+    return this.planned.sessionIndex;
+  }
+  get values(): Readonly<Record<string, string>> {
+    this.#values ??= this.#scope.valuesOf(this.planned);
+    return this.#values;
+  }
+  get rng(): Rng {
+    const { groupIndex, endpointIndex, sessionIndex } = this.planned;
+    this.#rng ??= keyedRng(this.#scope.seed, groupIndex, endpointIndex, sessionIndex);
+    return this.#rng;
+  }
+  get impairedLink(): ImpairedLink {
+    if (this.#link === null) {
+      const { groupIndex, endpointIndex, sessionIndex } = this.planned;
+      this.#link = new ImpairedLink(this.#scope.timers, hashInts(this.#scope.seed, groupIndex, endpointIndex, sessionIndex));
+      this.reimpair();
+    }
+    return this.#link;
+  }
+  get #part(): GroupPart {
+    return this.#scope.group.partOf(this.endpointIndex);
+  }
+  get partition(): EndpointPartition {
+    return this.#scope.share;
+  }
+  get stopAtMs(): number {
+    return this.#scope.runStartMs + this.planned.stopMs;
+  }
+  get runStartMs(): number {
+    return this.#scope.runStartMs;
+  }
+  get graceMs(): number {
+    return this.#graceMs;
+  }
+  get signal(): AbortSignal {
+    if (this.#controller === null) {
+      this.#controller = new AbortController();
+      if (this.leaving !== null) this.#controller.abort(this.leaving);
+    }
+    return this.#controller.signal;
+  }
+  get tags(): EndpointContext['tags'] {
+    return this.#part.tags;
+  }
+  get fail(): EndpointContext['fail'] {
+    return (cause, example, fields) => {
+      this.#hasFailed = true;
+      this.#scope.group.sessions.hit(this.planned.meetingIndex);
+      this.#scope.group.targetFault(cause, example, fields);
+    };
+  }
+  get reportGeneratorError(): EndpointContext['reportGeneratorError'] {
+    return (cause, example) => {
+      this.#hasFailed = true;
+      this.#scope.group.generatorFault(cause, example);
+    };
+  }
+  get joined(): EndpointContext['joined'] {
+    return () => {
+      if (this.#isJoined) return;
+      this.#isJoined = true;
+      this.#part.joinDuration.record(this.#scope.timers.nowMs() - this.dueMs);
+    };
+  }
+  get disconnected(): EndpointContext['disconnected'] {
+    return () => {
+      this.#hasFailed = true;
+      this.#isJoined = false;
+    };
+  }
+
+  session(event: SessionEvent): void {
+    const { group, timers } = this.#scope;
+    if (!this.#hasEnded) this.#session = group.sessions.step(this.#session, event, timers.nowMs());
+  }
+
+  reportScore(media: ScoredMedia, score: number): void {
+    this.#scope.group.sessions.scored(this.planned.meetingIndex, media, score);
+  }
+
+  start(): void {
+    const { group, timers } = this.#scope;
+    group.load.started++;
+    group.sessions.attend(this.planned.meetingIndex, 1);
+    for (const level of [group.load, group.all]) {
+      level.active++;
+      level.activePeak = Math.max(level.activePeak, level.active);
+    }
+    this.#part.startLateness.record(timers.nowMs() - this.dueMs);
+    // A synchronous throw from create() or run() must behave like a rejection, because the owner has not registered
+    // this session yet.
+    this.#run().then(
+      () => this.#end(),
+      (error) => this.#crashed(error),
+    );
+  }
+
+  #run(): Promise<void> {
+    try {
+      this.#endpoint = this.#part.factory.create(this);
+      return this.#endpoint.run();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  leave(reason: LeaveReason, graceMs: number): void {
+    if (this.#hasEnded || this.leaving !== null) return;
+    const { timers } = this.#scope;
+    timers.cancel(this.#stop);
+    this.#graceMs = graceMs;
+    this.#stop = timers.at(timers.nowMs() + graceMs + OVERSTAY_MS, () => this.#overstayed());
+    this.leaving = reason;
+    this.#controller?.abort(reason);
+    this.#endpoint?.leave?.();
+  }
+
+  leaveAt(atMs: number): void {
+    if (this.#hasEnded || this.leaving !== null || this.#stop.atMs === atMs) return;
+    this.#scope.timers.cancel(this.#stop);
+    this.#stop = this.#planLeave(atMs);
+  }
+
+  cut(): void {
+    if (this.#hasEnded || this.leaving !== null) return;
+    const mile = this.#link;
+    if (mile !== null) mile.isCut = true;
+    this.#endpoint?.cut?.();
+    if (mile !== null) mile.isCut = false;
+  }
+
+  reimpair(): void {
+    this.#link?.set([this.#part.impairment, ...this.#scope.impairmentsOf(this.planned)]);
+  }
+
+  #planLeave(atMs: number): TimerEntry {
+    const { timers, group } = this.#scope;
+    return timers.at(atMs, () => this.leave('leave', group.gracefulStopMs));
+  }
+
+  #overstayed(): void {
+    const { group } = this.#scope;
+    group.generatorFault('overstayed', `endpoint ${this.endpointIndex} had not left ${this.#graceMs} ms after it was asked to`);
+    this.#hasFailed = true;
+    this.#end();
+  }
+
+  #crashed(error: unknown): void {
+    this.#hasFailed = true;
+    this.#isJoined = false;
+    this.#scope.group.generatorFault('contract-broken', `endpoint ${this.endpointIndex}: ${describe(error)}`);
+    this.#end();
+  }
+
+  #end(): void {
+    if (this.#hasEnded) return;
+    this.session('over');
+    this.#hasEnded = true;
+    const { group, timers } = this.#scope;
+    timers.cancel(this.#stop);
+    group.sessions.attend(this.planned.meetingIndex, -1);
+    group.load.active--;
+    group.all.active--;
+    // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
+    // counts.
+    if (this.#hasFailed && !this.#isJoined) group.load.failed++;
+    else group.load.finished++;
+    this.#onEnd(this.planned);
+  }
+}
+
+export function startSession(scope: SessionScope, planned: PlannedSession, dueMs: number, onEnd: OnSessionEnd): RunningSession {
+  const running = new EndpointSession(scope, planned, dueMs, onEnd);
+  running.start();
+  return running;
+}
+
+const describe = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error));

@@ -1,0 +1,134 @@
+// The state of one scenario group in a worker: its prepared endpoint factory, its tagged statistics, and its session
+// counts. All claims of the group in this worker share it, so that pools and compiled templates exist only once. A
+// group with `impairment` is prepared once per network, so that its measurements carry that tag.
+
+import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { ReportError } from '../../base/error-fields.ts';
+import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../../api/endpoint.ts';
+import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { endpointRanker } from '../../plan/client-fault.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { Statistics } from '../../stats/stats.ts';
+import type { Recorder, Tags } from '../../stats/stats-types.ts';
+import { createSessionCounters, type SessionCounters } from './session-counters.ts';
+
+export interface LevelCounts {
+  active: number;
+  /** Peak concurrency since the last delta. */
+  activePeak: number;
+}
+
+export interface GroupCounts extends LevelCounts {
+  started: number;
+  finished: number;
+  failed: number;
+}
+
+/** The endpoints of a group that have the same network conditions. Usually that is all of them. */
+export interface GroupPart {
+  readonly share: number;
+  readonly impairment: Impairment;
+  readonly tags: Tags;
+  readonly factory: EndpointFactory;
+  readonly joinDuration: ReturnType<Recorder['trend']>;
+  readonly startLateness: ReturnType<Recorder['trend']>;
+}
+
+export interface WorkerGroup {
+  readonly name: string;
+  readonly gracefulStopMs: number;
+  readonly parts: readonly GroupPart[];
+  readonly partOf: (endpointIndex: number) => GroupPart;
+  readonly load: GroupCounts;
+  /** Counts across all groups of the worker. */
+  readonly all: LevelCounts;
+  readonly sessions: SessionCounters;
+  readonly targetFault: ReportError;
+  readonly generatorFault: (cause: string, example: string) => void;
+}
+
+export interface GroupInit {
+  readonly group: ValidGroup;
+  readonly type: EndpointType<unknown>;
+  readonly seed: number;
+  readonly statistics: Statistics;
+  readonly clock: Clock;
+  readonly wallNowMs: () => number;
+  readonly health: GeneratorHealthReporter;
+  readonly all: LevelCounts;
+  readonly admitTarget: TargetAllowlist;
+  readonly workFolder: string;
+  readonly scenarioFolder: string;
+  /** Called for every error that is attributed to the generator. */
+  readonly onGeneratorFault: (cause: string) => void;
+}
+
+/** Rejects if the type cannot be prepared, in which case the group cannot run on this worker. */
+export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
+  const { group, type, statistics } = init;
+  statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior }));
+  const parts: GroupPart[] = [];
+  try {
+    for (const part of group.impairment === undefined ? [null] : withUnimpairedRemainder(group.impairment))
+      parts.push(await preparePart(init, part));
+  } catch (error) {
+    await closeParts(parts);
+    throw error;
+  }
+  const rankOf = endpointRanker('mix', init.seed, group.index);
+  return {
+    name: group.name,
+    gracefulStopMs: group.gracefulStopMs,
+    parts,
+    partOf(endpointIndex) {
+      let rank = rankOf(endpointIndex);
+      for (const part of parts) {
+        rank -= part.share;
+        if (rank < 0) return part;
+      }
+      return parts.at(-1) as GroupPart;
+    },
+    load: { active: 0, activePeak: 0, started: 0, finished: 0, failed: 0 },
+    all: init.all,
+    sessions: createSessionCounters(group.name, statistics.tagged(tagsOf(group))),
+    // Only errors of earlier releases lack fields, and only their examples are parsed.
+    targetFault: (cause, example, fields = {}) => statistics.error('target', group.name, cause, example, fields),
+    generatorFault(cause, example) {
+      statistics.error('generator', group.name, cause, example);
+      init.onGeneratorFault(cause);
+    },
+  };
+}
+
+export const closeParts = (parts: readonly GroupPart[]): Promise<unknown> =>
+  Promise.allSettled(parts.map(({ factory }) => factory.close()));
+
+const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name });
+
+async function preparePart(init: GroupInit, part: ImpairmentMixPart | null): Promise<GroupPart> {
+  const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
+  const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
+  // Gauges stay tagged by the whole group, because its peak cannot be derived from the peaks of its parts.
+  const recorder: Recorder = { ...statistics.tagged(tags), gauge: statistics.tagged(tagsOf(group)).gauge };
+  const factory = await type.prepare({
+    group: group.name,
+    options: group.behavior,
+    recorder,
+    clock,
+    wallNowMs: init.wallNowMs,
+    admitTarget,
+    health,
+    workFolder,
+    scenarioFolder,
+  });
+  return {
+    share: part?.share ?? 1,
+    impairment: part ?? { up: null, down: null },
+    tags,
+    factory,
+    joinDuration: recorder.trend(METRIC.joinDuration),
+    startLateness: recorder.trend(METRIC.startLateness),
+  };
+}

@@ -1,0 +1,124 @@
+// Measures the generator's health in one worker (P8): CPU, memory, event loop delay, and the lateness of scheduled
+// work. It is read once per second with each delta. The node adds its own measurements and decides whether a window is
+// tainted.
+
+import { readFileSync } from 'node:fs';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { BYTES_PER_MB } from '../../stats/units.ts';
+import type { WorkerHealth } from './protocol.ts';
+
+export interface HealthMeter {
+  /** Records how late one scheduled action started. */
+  readonly noteLateMs: (lateMs: number) => void;
+  /** Records packets dropped at a local socket, or a socket that could not be created for lack of ports, descriptors or buffers. */
+  readonly noteSocketDrops: (count: number) => void;
+  /** Records an endpoint type's reason for tainting this second. */
+  readonly taint: (reason: string) => void;
+  /**
+   * Returns the measurements since the last call. `tickLateMs` is the lateness of the call itself, which reveals a
+   * stall that the delay monitor missed.
+   */
+  readonly take: (nowMs: number, tickLateMs: number) => WorkerHealth;
+  /**
+   * Returns this second's delays and taints so far, with the previous second's CPU use, because a few milliseconds of
+   * it would be noise.
+   */
+  readonly peek: () => WorkerHealth;
+  /** Discards all measurements so far. */
+  readonly reset: (nowMs: number) => void;
+  readonly close: () => void;
+}
+
+const RESOLUTION_MS = 10;
+/** Buckets grow by the fourth root of 2 (19%) from 0.05 ms, so 80 of them reach 50 s. */
+const BUCKETS = 80;
+const FIRST_MS = 0.05;
+/** Maximum number of reasons per second. They are a few fixed strings. */
+const REASONS_MAX = 10;
+
+export function createHealthMeter(startMs: number): HealthMeter {
+  const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
+  delay.enable();
+  const buckets = new Uint32Array(BUCKETS);
+  let lastMs = startMs;
+  let lastCpu = process.cpuUsage();
+  let socketDrops = 0;
+  const tainted = new Set<string>();
+  let last: WorkerHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+  let lastWaitMs = runQueueWaitMs();
+  const peek = (tickLateMs = 0): WorkerHealth => ({
+    ...last,
+    // The monitor reports the time between its ticks, so its period is subtracted.
+    loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
+    latenessMsP99: percentile(buckets, 0.99),
+    socketDrops,
+    tainted: [...tainted],
+  });
+  return {
+    noteLateMs(lateMs) {
+      const bucket = lateMs <= FIRST_MS ? 0 : Math.min(BUCKETS - 1, Math.ceil(Math.log2(lateMs / FIRST_MS) * 4));
+      buckets[bucket] = (buckets[bucket] ?? 0) + 1;
+    },
+    noteSocketDrops(count) {
+      socketDrops += count;
+    },
+    taint(reason) {
+      if (tainted.size < REASONS_MAX) tainted.add(reason);
+    },
+    take(nowMs, tickLateMs) {
+      const cpu = process.cpuUsage(lastCpu);
+      const elapsedMs = Math.max(1, nowMs - lastMs);
+      const waitMs = runQueueWaitMs();
+      last = {
+        ...peek(tickLateMs),
+        cpuCores: (cpu.user + cpu.system) / 1000 / elapsedMs,
+        cpuWaitCores: (waitMs - lastWaitMs) / elapsedMs || 0,
+        memoryMb: residentMb() ?? last.memoryMb,
+      };
+      lastWaitMs = waitMs;
+      lastMs = nowMs;
+      lastCpu = process.cpuUsage();
+      socketDrops = 0;
+      tainted.clear();
+      buckets.fill(0);
+      delay.reset();
+      return last;
+    },
+    peek,
+    reset(nowMs) {
+      last = { ...this.take(nowMs, 0), cpuCores: 0, cpuWaitCores: 0 };
+    },
+    close: () => {
+      delay.disable();
+    },
+  };
+}
+
+/** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
+function percentile(buckets: Uint32Array, quantile: number): number {
+  const total = buckets.reduce((sum, count) => sum + count, 0);
+  let seen = 0;
+  for (const [index, count] of buckets.entries()) {
+    seen += count;
+    if (total > 0 && seen >= total * quantile) return FIRST_MS * 2 ** (index / 4);
+  }
+  return 0;
+}
+
+/** Returns the main thread's total run queue wait (Linux schedstat), or NaN if it cannot be read. */
+function runQueueWaitMs(): number {
+  try {
+    return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6;
+  } catch {
+    return Number.NaN;
+  }
+}
+
+/** Returns null if no file descriptor is available to read it, because the delta that reports the exhaustion must still be sent. */
+function residentMb(): number | null {
+  try {
+    return process.memoryUsage.rss() / BYTES_PER_MB;
+  } catch {
+    return null;
+  }
+}

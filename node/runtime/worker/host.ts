@@ -1,0 +1,292 @@
+// The logic of a worker: handles the node's messages, runs endpoints, and reports once per second. Process concerns
+// (IPC channel, exit, signals) are in worker.ts, and the clock and channel are injected, so tests can run a worker
+// in-process. The worker enforces the grant itself, because a paused or dead node cannot (P3). When the grant expires,
+// all load stops and is reported as unfinished.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { LeaveReason } from '../../api/endpoint.ts';
+import { expandShard } from '../../plan/plan.ts';
+import type { ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { scaleCommandsFor } from '../../plan/load-profile.ts';
+import { valuesFor } from '../../plan/substitute.ts';
+import { createStatistics } from '../../stats/stats.ts';
+import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
+import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
+import { type ClaimLoad, createClaimLoad } from './claim-load.ts';
+import { createDeltaReporter } from './deltas.ts';
+import { growDescriptorTable } from './descriptor-table.ts';
+import { createGrantGuard } from './grant-guard.ts';
+import { closeParts, type WorkerGroup } from './group.ts';
+import { createHealthMeter } from './health.ts';
+import { type SessionScope, startSession } from './endpoint-session.ts';
+import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
+import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
+import { createRestartLimiter } from './restart-limiter.ts';
+import { setUpWorker } from './setup.ts';
+import { createStartSlicer } from './start-slices.ts';
+import { createTimers } from './timers.ts';
+import { type ClientFaults, createClientFaults } from './client-faults.ts';
+
+export interface WorkerHostInit {
+  readonly nowMs: () => number;
+  readonly wallNowMs: () => number;
+  readonly send: (message: FromWorker) => void;
+  readonly loadTypes: (names?: readonly string[]) => Promise<EndpointRegistry>;
+  /** Called after the node requested an exit and everything has been closed. */
+  readonly onExit: () => void;
+}
+
+export interface WorkerHost {
+  readonly handle: (message: ToWorker) => void;
+  /** Handles an uncaught exception from endpoint code. */
+  readonly fault: (error: unknown) => void;
+  readonly close: () => Promise<void>;
+}
+
+type LoadMessage = Extract<ToWorker, { type: 'load' }>;
+
+/** The state after a successful setup. */
+interface Ready {
+  readonly scenario: ValidScenario;
+  readonly groups: readonly WorkerGroup[];
+  readonly meetingRegistry: MeetingRegistry;
+  readonly clientFaults: ClientFaults;
+}
+
+export function createWorkerHost(init: WorkerHostInit): WorkerHost {
+  return new WorkerHostImpl(init);
+}
+
+class WorkerHostImpl implements WorkerHost {
+  readonly #init: WorkerHostInit;
+  readonly #statistics = createStatistics();
+  readonly #health: ReturnType<typeof createHealthMeter>;
+  readonly #timers: ReturnType<typeof createTimers>;
+  readonly #restarts: ReturnType<typeof createRestartLimiter>;
+  readonly #sliceDelayMs = createStartSlicer();
+  readonly #grant: ReturnType<typeof createGrantGuard>;
+  readonly #deltas: ReturnType<typeof createDeltaReporter>;
+  readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
+  readonly #endedIds = new Map<ClaimId, boolean>();
+  /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
+  #finishedEarly: ClaimLoad[] = [];
+  /** Claims that ended since the last delta. The next delta holds their final samples. */
+  #justEnded: ClaimLoad[] = [];
+  #scales: ScaleCommand[] = [];
+  #ready: Ready | null = null;
+
+  constructor(init: WorkerHostInit) {
+    this.#init = init;
+    this.#health = createHealthMeter(init.nowMs());
+    this.#timers = createTimers({ nowMs: init.nowMs, onFired: this.#health.noteLateMs, onFault: (error) => this.fault(error) });
+    this.#restarts = createRestartLimiter(init.nowMs);
+    this.#grant = createGrantGuard(this.#timers, () => this.#onGrantExpired());
+    this.#deltas = createDeltaReporter({
+      timers: this.#timers,
+      statistics: this.#statistics,
+      health: this.#health,
+      send: init.send,
+      groups: () => this.#ready?.groups ?? [],
+      claims: () => [...[...this.#claims.values()].map(({ load }) => load), ...this.#takeFinishedEarly()],
+      takeEnded: () => this.#justEnded.splice(0),
+    });
+  }
+
+  handle(message: ToWorker): void {
+    switch (message.type) {
+      case 'setup':
+        this.#setUp(message).catch((error) =>
+          this.#init.send({ type: 'setup-failed', message: String((error as Error).message ?? error) }),
+        );
+        break;
+      case 'load':
+        this.#load(message);
+        break;
+      case 'stop':
+        this.#stop(message.ids, message.graceMs > 0 ? 'drain' : 'now', message.graceMs);
+        break;
+      case 'grant':
+        this.#grant.renew(message.untilMs);
+        break;
+      case 'scale':
+        this.#scale(message.scale);
+        break;
+      case 'meetings':
+        this.#learn(
+          message.facts.map(({ meeting }) => meeting),
+          () => this.#ready?.meetingRegistry.learn(message.facts),
+        );
+        break;
+      case 'provision':
+        this.#ready?.meetingRegistry.provision(message.id, message.meetings);
+        break;
+      case 'teardown':
+        this.#ready?.meetingRegistry.teardown(message.id, message.meetings);
+        break;
+      case 'trouble':
+        this.#ready?.clientFaults.add(message.trouble);
+        break;
+      case 'relieve':
+        this.#ready?.clientFaults.end(message.id);
+        break;
+      case 'flush':
+        this.#deltas.flush();
+        break;
+      case 'exit':
+        this.close().finally(this.#init.onExit);
+        break;
+    }
+  }
+
+  fault(error: unknown): void {
+    const example = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#statistics.error('generator', '', 'contract-broken', example);
+    this.#init.send({ type: 'note', level: 'error', message: `uncaught in a worker: ${example.slice(0, 500)}` });
+  }
+
+  async close(): Promise<void> {
+    for (const { load } of [...this.#claims.values()]) load.stop('now', 0);
+    this.#deltas.flush();
+    this.#deltas.close();
+    this.#timers.close();
+    this.#health.close();
+    await this.#ready?.meetingRegistry.close();
+    await closeParts((this.#ready?.groups ?? []).flatMap(({ parts }) => parts));
+  }
+
+  async #setUp(message: Extract<ToWorker, { type: 'setup' }>): Promise<void> {
+    const result = await setUpWorker(message, {
+      types: await this.#init.loadTypes(message.types),
+      statistics: this.#statistics,
+      clock: this.#timers,
+      wallNowMs: this.#init.wallNowMs,
+      health: { taint: this.#health.taint, socketDrops: this.#health.noteSocketDrops },
+      onGeneratorFault: (cause) => {
+        if (cause === 'sockets-exhausted') this.#health.taint(TAINT_CAUSES.sockets.reason);
+      },
+    });
+    if (!result.ok) {
+      this.#init.send({ type: 'setup-failed', message: result.problems.map((problem) => problem.message).join('\n') });
+      return;
+    }
+    const { scenario, groups, admitTarget } = result.value;
+    const readFile = (path: string): Buffer => readFileSync(join(message.scenarioFolder, path));
+    const meetingRegistry = createMeetingRegistry({ scenario, clock: this.#timers, admitTarget, send: this.#init.send, readFile });
+    const clientFaults = createClientFaults({
+      clock: this.#timers,
+      groupNames: groups.map(({ name }) => name),
+      running: () => [...this.#claims.values()].flatMap(({ load }) => load.running()),
+    });
+    this.#ready = { scenario, groups, meetingRegistry, clientFaults };
+    if (message.connections) growDescriptorTable(message.connections);
+    // Discard the startup work (loading, parsing), which is not part of the run.
+    this.#health.reset(this.#timers.nowMs());
+    this.#deltas.start(message.windowDueAtMs);
+    this.#init.send({ type: 'ready' });
+  }
+
+  #load(message: LoadMessage): void {
+    const ready = this.#ready;
+    const group = ready?.groups[message.shard.groupIndex];
+    if (ready === null || group === undefined || this.#claims.has(message.id)) return;
+    this.#scales = [...message.scales];
+    const scope = this.#scopeOf(ready, group, message);
+    const load = createClaimLoad({
+      id: message.id,
+      shard: message.shard,
+      sessions: [...expandShard(ready.scenario, message.shard, this.#scales, message.fromMs)],
+      isReduced: isReduced(ready, message.shard, this.#scales),
+      t0Ms: message.t0Ms,
+      fromMs: message.fromMs,
+      timers: this.#timers,
+      takeRestart: () => this.#restarts.take(message.restartRatePerS),
+      sliceDelayMs: this.#sliceDelayMs,
+      isMeetingKnown: (meeting) => ready.meetingRegistry.factsOf(meeting) !== null,
+      gracefulStopMs: group.gracefulStopMs,
+      start: (session, dueMs, onGone) => startSession(scope, session, dueMs, onGone),
+      onEnd: (finished) => this.#ended(message.id, finished),
+    });
+    this.#claims.set(message.id, { message, load });
+    this.#grant.expect();
+    load.begin();
+  }
+
+  #scopeOf({ scenario, meetingRegistry, clientFaults }: Ready, group: WorkerGroup, { t0Ms, shard }: LoadMessage): SessionScope {
+    return {
+      group,
+      timers: this.#timers,
+      share: { stripe: shard.stripe, stripes: shard.stripes, endpointsMax: shard.activeMax },
+      seed: scenario.seed,
+      runStartMs: t0Ms,
+      impairmentsOf: clientFaults.impairmentsOf,
+      valuesOf: (session) => valuesFor(session, scenario, session.meetingIndex < 0 ? null : meetingRegistry.factsOf(session.meetingIndex)),
+    };
+  }
+
+  #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number): void {
+    for (const id of ids) {
+      const claim = this.#claims.get(id);
+      // The node needs a response for every claim that it stops, even one that this worker never had.
+      if (claim === undefined) this.#ended(id, false);
+      else claim.load.stop(reason, graceMs);
+    }
+  }
+
+  /** Claims often end together, so their ends are reported in one message, after a delta with their final samples. */
+  #ended(id: ClaimId, finished: boolean): void {
+    const claim = this.#claims.get(id);
+    if (claim !== undefined) this.#justEnded.push(claim.load);
+    if (finished && claim !== undefined) this.#finishedEarly.push(claim.load);
+    this.#claims.delete(id);
+    if (this.#endedIds.size === 0) setImmediate(() => this.#reportEnded());
+    this.#endedIds.set(id, finished);
+    if (this.#claims.size === 0) this.#grant.forget();
+  }
+
+  /** Each claim is included up to the delta that contains its planned end. */
+  #takeFinishedEarly(): readonly ClaimLoad[] {
+    const finishedEarly = this.#finishedEarly;
+    const nowMs = this.#timers.nowMs();
+    this.#finishedEarly = finishedEarly.filter((load) => !load.isOver(nowMs));
+    return finishedEarly;
+  }
+
+  #reportEnded(): void {
+    this.#deltas.flush();
+    for (const finished of [true, false]) {
+      const ids = [...this.#endedIds].filter(([, isFinished]) => isFinished === finished).map(([id]) => id);
+      if (ids.length > 0) this.#init.send({ type: 'stopped', ids, finished });
+    }
+    this.#endedIds.clear();
+  }
+
+  #onGrantExpired(): void {
+    if (this.#claims.size === 0) return;
+    this.#init.send({ type: 'note', level: 'warn', message: `the grant expired: stopping ${this.#claims.size} claims` });
+    this.#stop([...this.#claims.keys()], 'now', 0);
+  }
+
+  #scale(scale: ScaleCommand): void {
+    if (this.#ready === null) return;
+    this.#scales = [...this.#scales, scale];
+    for (const { message, load } of this.#claims.values()) {
+      const { shard } = message;
+      if (!isScaledBy(this.#ready, shard, scale)) continue;
+      load.replan([...expandShard(this.#ready.scenario, shard, this.#scales)], isReduced(this.#ready, shard, this.#scales));
+    }
+  }
+
+  #learn(meetings: readonly number[], learn: () => void): void {
+    learn();
+    const known = new Set(meetings);
+    for (const { load } of this.#claims.values()) load.meetingsKnown(known);
+  }
+}
+
+const isReduced = ({ scenario }: Ready, { groupIndex }: Shard, scales: readonly ScaleCommand[]): boolean =>
+  (scaleCommandsFor(scenario.groups[groupIndex]?.name ?? '', scales).at(-1)?.factor ?? 1) < 1;
+
+const isScaledBy = ({ scenario }: Ready, shard: Shard, scale: ScaleCommand): boolean =>
+  scale.group === '*' || scenario.groups[shard.groupIndex]?.name === scale.group;

@@ -1,0 +1,90 @@
+// The IPC protocol between a node and its worker processes (child_process, 'advanced' serialization). The node owns
+// claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
+// node is dead. It stops its load when its grant expires, even if its node is paused or hung.
+
+import type { MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
+import type { ClientFault } from '../../plan/client-fault.ts';
+import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
+
+/** Claim id as it appears in samples: `${shard}.${epoch}`. */
+export type ClaimId = string;
+
+/** A scheduled client fault that lists all its groups. Times are on the machine's monotonic clock. */
+export interface TimedClientFault extends ClientFault {
+  readonly id: string;
+  readonly seed: number;
+  readonly atMs: number;
+  readonly untilMs: number;
+}
+
+export type ToWorker =
+  /** First message. The worker parses the scenario itself (same code, same plan) and prepares its endpoint types. */
+  | {
+      readonly type: 'setup';
+      readonly scenarioText: string;
+      readonly scenarioFile: string;
+      /** Folder holding the bundle's files (data, scripts). */
+      readonly scenarioFolder: string;
+      readonly variables: Readonly<Record<string, string>>;
+      readonly targets: readonly string[];
+      readonly workFolder: string;
+      readonly workerIndex: number;
+      /** About how many connections this worker will hold at the peak. */
+      readonly connections?: number;
+      /** The endpoint types that the scenario uses. Without this list, the worker loads all types. */
+      readonly types?: readonly string[];
+      /** A time at which the node closes a window. Deltas are sent just before, so that samples land in the right second. */
+      readonly windowDueAtMs?: number;
+    }
+  | { readonly type: 'provision'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly number[] }
+  | { readonly type: 'teardown'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly MeetingFacts[] }
+  /** New meeting facts this worker's shards may need. */
+  | { readonly type: 'meetings'; readonly facts: readonly MeetingFacts[] }
+  | {
+      readonly type: 'load';
+      readonly id: ClaimId;
+      readonly shard: Shard;
+      readonly t0Ms: number;
+      readonly fromMs: number;
+      readonly restartRatePerS: number;
+      readonly scales: readonly ScaleCommand[];
+    }
+  | { readonly type: 'stop'; readonly ids: readonly ClaimId[]; readonly graceMs: number; readonly reason: string }
+  | { readonly type: 'grant'; readonly untilMs: number }
+  | { readonly type: 'scale'; readonly scale: ScaleCommand }
+  | { readonly type: 'trouble'; readonly trouble: TimedClientFault }
+  /** Ends a client fault early. */
+  | { readonly type: 'relieve'; readonly id: string }
+  /** Requests an immediate delta. */
+  | { readonly type: 'flush' }
+  | { readonly type: 'exit' };
+
+export type FromWorker =
+  | { readonly type: 'ready' }
+  | { readonly type: 'setup-failed'; readonly message: string }
+  | { readonly type: 'provisioned'; readonly id: ClaimId; readonly facts: readonly MeetingFacts[] }
+  | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string }
+  | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }
+  | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean }
+  /** Sent once per second, with everything recorded since the previous delta. */
+  | {
+      readonly type: 'delta';
+      readonly series: readonly Series[];
+      readonly errors: readonly ErrorCount[];
+      readonly load: readonly GroupLoad[];
+      readonly health: WorkerHealth;
+    }
+  | { readonly type: 'abort-wanted'; readonly message: string }
+  | { readonly type: 'note'; readonly level: 'info' | 'warn' | 'error'; readonly message: string };
+
+export interface WorkerHealth {
+  readonly cpuCores: number;
+  /** The fraction of the time in which the worker could have run but waited for a core. Linux only. */
+  readonly cpuWaitCores?: number;
+  readonly memoryMb: number;
+  readonly loopDelayMsMax: number;
+  readonly latenessMsP99: number;
+  readonly socketDrops: number;
+  /** Reasons for tainting this second that endpoint types reported, such as 'media sent late'. */
+  readonly tainted: readonly string[];
+}

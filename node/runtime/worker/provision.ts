@@ -1,0 +1,143 @@
+// Creates and removes meetings through the target's API, with a rate limit and a few attempts per call. A meeting that
+// this worker has already created is never created again. If a meeting cannot be created, the request fails with an
+// actionable message (exit 100). If one cannot be removed, the failure is counted and the others are still removed.
+
+import type { Clock } from '../../base/clock.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
+import { createRng } from '../../base/rng.ts';
+import type { Trace } from '../../base/trace.ts';
+import type { FileReader } from '../../protocols/http/request-body.ts';
+import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
+import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport, type HttpTransport } from '../../protocols/http/transport/transport.ts';
+import type { MeetingFacts } from '../../plan/plan-types.ts';
+import type { MeetingCall } from '../../plan/scenario-types.ts';
+import type { TemplateValues } from '../../plan/template.ts';
+
+export interface ProvisionInit {
+  readonly call: MeetingCall;
+  readonly clock: Clock;
+  readonly admitTarget: (url: string) => void;
+  /** Returns the template values for one meeting's call. */
+  readonly valuesOf: (meeting: number) => TemplateValues;
+  readonly signal: AbortSignal;
+  readonly readFile: FileReader;
+  readonly trace?: Trace | undefined;
+}
+
+export interface Provisioner {
+  /**
+   * Makes the call for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
+   * first one's message.
+   */
+  readonly callAll: (
+    meetings: readonly number[],
+    onDone: (facts: MeetingFacts) => void,
+  ) => Promise<{ readonly failures: number; readonly message: string | null }>;
+  readonly close: () => Promise<void>;
+}
+
+/** Maximum concurrent calls, so that requests do not pile up at a slow API. */
+const CONCURRENT_MAX = 20;
+const TRIES_MAX = 4;
+const RETRY_MS_FIRST = 250;
+
+type CallOutcome =
+  | { readonly facts: MeetingFacts }
+  | { readonly problem: string; readonly isFinal: boolean; readonly retryAfterMs: number };
+
+const STOPPED: CallOutcome = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
+
+/** `stopsAtFailure` is set for provisioning, which ends at the first failure. Teardown continues. */
+export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean): Provisioner {
+  const { clock, admitTarget, signal, readFile } = init;
+  const { method, timeout: timeoutMs, expect, rate, json } = init.call;
+  // An empty `json:` means no body here.
+  const call = compileRequest({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, keepsBodyStart: true, readFile });
+  const connectionsMax = CONCURRENT_MAX;
+  const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadConnectionSettings(init.call, readFile) } as const;
+  const transport = createHttpTransport({ ...shared, clock, admitTarget, timeoutMs, figures: null, trace: init.trace });
+  const made = new Map<number, MeetingFacts>();
+  let nextAtMs = 0;
+
+  const turn = async (): Promise<void> => {
+    const atMs = Math.max(clock.nowMs(), nextAtMs);
+    nextAtMs = atMs + 1000 / rate;
+    await clock.until(atMs, signal);
+  };
+  const callOne = async (meeting: number): Promise<CallOutcome> => {
+    const known = made.get(meeting);
+    if (known !== undefined) return { facts: known };
+    let outcome: CallOutcome = STOPPED;
+    for (let tries = 0; tries < TRIES_MAX && !signal.aborted; tries++) {
+      const retryAfterMs = 'facts' in outcome ? 0 : outcome.retryAfterMs;
+      if (tries > 0) await clock.until(clock.nowMs() + Math.max(retryAfterMs, exponentialBackoffMs(RETRY_MS_FIRST, tries)), signal);
+      await turn();
+      if (signal.aborted) break;
+      outcome = await callOnce(init, call, transport, meeting);
+      if ('facts' in outcome) {
+        if (stopsAtFailure) made.set(meeting, outcome.facts);
+        return outcome;
+      }
+      if (outcome.isFinal) break;
+    }
+    return outcome;
+  };
+
+  return {
+    async callAll(meetings, onDone) {
+      const queue = [...meetings];
+      let failures = 0;
+      let message: string | null = null;
+      const work = async (): Promise<void> => {
+        for (let meeting = queue.shift(); meeting !== undefined; meeting = queue.shift()) {
+          const outcome = await callOne(meeting);
+          if ('facts' in outcome) onDone(outcome.facts);
+          else {
+            failures++;
+            message ??= `meeting ${meeting}: ${outcome.problem}`;
+            if (stopsAtFailure) queue.length = 0;
+          }
+        }
+      };
+      await Promise.all(Array.from({ length: Math.min(CONCURRENT_MAX, queue.length) }, work));
+      return { failures, message };
+    },
+    close: transport.close,
+  };
+}
+
+async function callOnce(init: ProvisionInit, call: CompiledRequest, transport: HttpTransport, meeting: number): Promise<CallOutcome> {
+  const { clock, signal } = init;
+  const values = init.valuesOf(meeting);
+  const problems: { readonly cause: string; readonly example: string }[] = [];
+  const note = (cause: string, example: string): void => void problems.push({ cause, example });
+  // Meetings belong to different users, so no state carries over from the previous call.
+  const caller = new HttpSession(
+    transport,
+    { values, fail: note, reportGeneratorError: note, signal, rng: createRng(meeting) },
+    createCookieJar(),
+  );
+  const cut = (): void => caller.leaveBy(clock.nowMs());
+  signal.addEventListener('abort', cut, { once: true });
+  // Messages concern one meeting, so they name the actual URL.
+  const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
+  const outcome = await caller.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
+  signal.removeEventListener('abort', cut);
+  const [problem] = problems;
+  if (problem !== undefined) return { problem: problem.example, isFinal: isFinal(problem.cause), retryAfterMs: caller.retryAfterMs };
+  if (outcome !== 'ok') return STOPPED;
+  const captured = call.captures.map(({ name: saved, key }) => [saved, caller.captured[key] ?? '']);
+  return { facts: { meeting, values: Object.fromEntries(captured) } };
+}
+
+/** Returns whether a retry would fail the same way, because the scenario or the response content is wrong. */
+function isFinal(cause: string): boolean {
+  const status = /^status-(\d+)$/.exec(cause)?.[1];
+  // Client errors are not retried, except 429 (too many requests) and 408 (request timeout).
+  if (status !== undefined) return Number(status) < 500 && status !== '429' && status !== '408';
+  return /^(cannot-render$|target-refused$|redirect-refused$|check-failed:|capture-failed:)/.test(cause);
+}

@@ -1,0 +1,87 @@
+// Handles the worker's first message: parses the scenario exactly as every node did, and prepares the endpoint types of
+// its groups. The scenario was valid at submission, so a failure here is a difference between machines (a missing
+// program, an unknown type) and is reported as a readable message.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseScenario } from '../../scenario/parse.ts';
+import type { Clock } from '../../base/clock.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import type { Statistics } from '../../stats/stats.ts';
+import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
+import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';
+import type { ToWorker } from './protocol.ts';
+import { createAdmission } from './target-allowlist.ts';
+
+export interface WorkerSetupDependencies {
+  readonly types: EndpointRegistry;
+  readonly statistics: Statistics;
+  readonly clock: Clock;
+  readonly wallNowMs: () => number;
+  readonly health: GeneratorHealthReporter;
+  readonly onGeneratorFault: (cause: string) => void;
+}
+
+export interface WorkerSetup {
+  readonly scenario: ValidScenario;
+  /** By group index. */
+  readonly groups: readonly WorkerGroup[];
+  readonly admitTarget: (url: string) => void;
+}
+
+export async function setUpWorker(
+  message: Extract<ToWorker, { type: 'setup' }>,
+  parts: WorkerSetupDependencies,
+): Promise<Result<WorkerSetup>> {
+  const { scenarioText, scenarioFile, scenarioFolder, variables, targets, workFolder } = message;
+  const files = filesIn(scenarioFolder);
+  const parsed = parseScenario(scenarioText, scenarioFile, { variables, endpointTypes: [...parts.types.values()], files });
+  if (!parsed.ok) return parsed;
+  const admitTarget = createAdmission(targets);
+  const groups: WorkerGroup[] = [];
+  const all: LevelCounts = { active: 0, activePeak: 0 };
+  for (const group of parsed.value.groups) {
+    const type = parts.types.get(group.type);
+    if (type === undefined) return fail({ code: 'QUILT_WORKER_TYPE', message: `this node has no endpoint type '${group.type}'` });
+    try {
+      const { statistics, clock, wallNowMs, health, onGeneratorFault } = parts;
+      groups.push(
+        await prepareGroup({
+          group,
+          type,
+          seed: parsed.value.seed,
+          statistics,
+          clock,
+          wallNowMs,
+          health,
+          all,
+          admitTarget,
+          workFolder,
+          scenarioFolder,
+          onGeneratorFault,
+        }),
+      );
+    } catch (error) {
+      await closeParts(groups.flatMap((prepared) => prepared.parts));
+      return fail({ code: 'QUILT_WORKER_PREPARE', message: `group ${group.name} (${group.type}): ${(error as Error).message}` });
+    }
+  }
+  return ok({ scenario: parsed.value, groups, admitTarget });
+}
+
+/** Gives the parser access to the bundle's files. Programs and paths were checked at submission, and are checked again when used. */
+function filesIn(folder: string) {
+  return {
+    read(path: string): Result<Uint8Array> {
+      try {
+        return ok(readFileSync(join(folder, path)));
+      } catch (error) {
+        return fail({ code: 'QUILT_FILE', message: (error as Error).message });
+      }
+    },
+    fileExists: () => true,
+    commandExists: () => true,
+  };
+}

@@ -1,0 +1,179 @@
+// Schedules all of a worker's timers by absolute due time, with a binary heap and a single setTimeout for the earliest
+// entry. A session's start, stop and think times each cost one small object instead of a native timer. All scheduled
+// work passes through here, so this is also where the generator's lateness is measured (P8).
+
+import type { Clock, TimerEntry } from '../../base/clock.ts';
+
+export interface Timers extends Clock {
+  readonly waiting: () => number;
+  readonly close: () => void;
+}
+
+export interface TimersInit {
+  readonly nowMs: () => number;
+  /** Receives each entry's lateness in milliseconds. */
+  readonly onFired: (lateMs: number) => void;
+  /** Receives exceptions from callbacks. The other timers continue. */
+  readonly onFault: (error: unknown) => void;
+}
+
+/**
+ * Sockets are served after this many entries or this much time. Most of an entry's work runs in promise callbacks, so
+ * one event loop iteration takes a few times as long.
+ */
+const BATCH_MAX = 500;
+const BATCH_MS_MAX = 3;
+/** setTimeout overflows beyond 24.8 days, and an idle wakeup once per hour is harmless. */
+const SLEEP_MS_MAX = 3_600_000;
+
+export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
+  const heap: TimerEntry[] = [];
+  let orders = 0;
+  let cancelled = 0;
+  let timeout: NodeJS.Timeout | null = null;
+  let immediate: NodeJS.Immediate | null = null;
+  let armedForMs = Number.POSITIVE_INFINITY;
+
+  const disarm = (): void => {
+    if (timeout !== null) clearTimeout(timeout);
+    if (immediate !== null) clearImmediate(immediate);
+    timeout = null;
+    immediate = null;
+    armedForMs = Number.POSITIVE_INFINITY;
+  };
+  const arm = (): void => {
+    const first = heap[0];
+    if (first === undefined || first.atMs >= armedForMs) return;
+    disarm();
+    armedForMs = first.atMs;
+    const sleepMs = first.atMs - nowMs();
+    if (sleepMs <= 0) immediate = setImmediate(fire);
+    else timeout = setTimeout(fire, Math.min(SLEEP_MS_MAX, Math.ceil(sleepMs)));
+  };
+  const fire = (): void => {
+    disarm();
+    const untilMs = nowMs() + BATCH_MS_MAX;
+    for (let fired = 0; fired < BATCH_MAX; fired++) {
+      const first = heap[0];
+      if (first === undefined) return;
+      if (first.callback !== null) {
+        const firedMs = nowMs();
+        const lateMs = firedMs - first.atMs;
+        if (lateMs < 0 || (fired > 0 && firedMs > untilMs)) break;
+        onFired(lateMs);
+      } else cancelled--;
+      pop(heap);
+      const { callback } = first;
+      first.callback = null;
+      try {
+        callback?.();
+      } catch (error) {
+        onFault(error);
+      }
+    }
+    arm();
+  };
+  const at = (atMs: number, callback: () => void): TimerEntry => {
+    const entry: TimerEntry = { atMs, order: orders++, callback };
+    push(heap, entry);
+    arm();
+    return entry;
+  };
+  const cancel = (entry: TimerEntry): void => {
+    if (entry.callback === null) return;
+    entry.callback = null;
+    cancelled++;
+    // Canceled entries stay in the heap until they reach the top. Once they are the majority, the heap is rebuilt
+    // without them.
+    if (cancelled > 1000 && cancelled > heap.length / 2) {
+      cancelled = 0;
+      rebuild(heap);
+    }
+  };
+  return {
+    nowMs,
+    at,
+    cancel,
+    until: createUntil(nowMs, at, cancel),
+    waiting: () => heap.length - cancelled,
+    close() {
+      disarm();
+      heap.length = 0;
+    },
+  };
+}
+
+type Wake = (how: 'due' | 'aborted') => void;
+
+/** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
+function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['cancel']): Clock['until'] {
+  const waits = new WeakMap<AbortSignal, Set<Wake>>();
+  const onAbort = (event: Event): void => {
+    const wakes = waits.get(event.target as AbortSignal);
+    for (const wake of [...(wakes ?? [])]) wake('aborted');
+  };
+  const wakesOf = (signal: AbortSignal): Set<Wake> => {
+    let wakes = waits.get(signal);
+    if (wakes === undefined) {
+      wakes = new Set();
+      waits.set(signal, wakes);
+      signal.addEventListener('abort', onAbort, { once: true });
+    }
+    return wakes;
+  };
+  return (atMs, signal) => {
+    if (signal?.aborted) return Promise.resolve('aborted');
+    if (atMs <= nowMs()) return Promise.resolve('due');
+    return new Promise((resolve) => {
+      const wakes = signal === undefined ? null : wakesOf(signal);
+      const wake: Wake = (how) => {
+        wakes?.delete(wake);
+        cancel(entry);
+        resolve(how);
+      };
+      const entry = at(atMs, () => wake('due'));
+      wakes?.add(wake);
+    });
+  };
+}
+
+const isBefore = (one: TimerEntry, other: TimerEntry): boolean =>
+  one.atMs < other.atMs || (one.atMs === other.atMs && one.order < other.order);
+
+function push(heap: TimerEntry[], entry: TimerEntry): void {
+  let index = heap.length;
+  heap.push(entry);
+  while (index > 0) {
+    const parent = (index - 1) >> 1;
+    const above = heap[parent] as TimerEntry;
+    if (!isBefore(entry, above)) break;
+    heap[index] = above;
+    index = parent;
+  }
+  heap[index] = entry;
+}
+
+function pop(heap: TimerEntry[]): void {
+  const last = heap.pop() as TimerEntry;
+  if (heap.length > 0) siftDown(heap, 0, last);
+}
+
+/** Sifts `entry` down from position `from`. */
+function siftDown(heap: TimerEntry[], from: number, entry: TimerEntry): void {
+  let index = from;
+  for (;;) {
+    let child = 2 * index + 1;
+    if (child >= heap.length) break;
+    if (child + 1 < heap.length && isBefore(heap[child + 1] as TimerEntry, heap[child] as TimerEntry)) child++;
+    if (!isBefore(heap[child] as TimerEntry, entry)) break;
+    heap[index] = heap[child] as TimerEntry;
+    index = child;
+  }
+  heap[index] = entry;
+}
+
+function rebuild(heap: TimerEntry[]): void {
+  const kept = heap.filter((entry) => entry.callback !== null);
+  heap.length = 0;
+  for (const entry of kept) push(heap, entry);
+}

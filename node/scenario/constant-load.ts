@@ -1,0 +1,47 @@
+// Rewrites a scenario to a constant load for a capacity search. Every group ramps to a multiple of its peak and holds
+// it, so that a scale command corresponds to one load level. Faults are removed, and thresholds do not abort, because
+// the search violates them on purpose. The result is ordinary scenario text that every node reads and the run folder
+// keeps.
+
+import { isAlias, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
+import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
+import { curvePeak } from '../plan/load-profile.ts';
+import { FAULT_METRICS } from '../stats/metrics/fault-metrics.ts';
+
+export interface ConstantLoad {
+  /** Multiple of each group's peak. */
+  readonly factor: number;
+  readonly rampMs: number;
+  readonly holdMs: number;
+  /** If omitted, the scenario's own setting is kept. */
+  readonly shardEndpoints?: number | undefined;
+}
+
+function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: ConstantLoad): object {
+  const level = curvePeak(load.segments) * factor;
+  const shape = [{ ramp: level, over: `${rampMs}ms` }, { hold: `${holdMs}ms` }];
+  if (load.unit === 'rate') return { rate: level, arrivals: load.arrivals, shape };
+  return perMeeting > 0 ? { shape } : { endpoints: Math.ceil(level), shape };
+}
+
+/** `scenario` is the parsed form of `text`. */
+export function writeConstantLoadScenario(text: string, scenario: ValidScenario, level: ConstantLoad): string {
+  const document = parseDocument(text);
+  // Expand aliases first, because an anchor may be in a part that is replaced.
+  visit(document, {
+    Node(_, node) {
+      const copy = isAlias(node) ? node.resolve(document)?.clone() : undefined;
+      return isNode(copy) ? copy : undefined;
+    },
+  });
+  for (const key of ['total', 'deadline', 'faults', 'steady', 'steadyOver', 'steadyWindow']) document.delete(key);
+  if (level.shardEndpoints !== undefined) document.setIn(['shards', 'endpoints'], level.shardEndpoints);
+  for (const group of scenario.groups)
+    document.setIn(['groups', group.name, 'load'], document.createNode(loadOf(group, level), { flow: true }));
+  for (const { metric, selectorText } of scenario.thresholds)
+    if (FAULT_METRICS.some(({ name }) => name === metric)) document.deleteIn(['thresholds', selectorText]);
+  const thresholds = document.get('thresholds');
+  if (isMap(thresholds))
+    visit(thresholds, { Pair: (_, { key }) => (isScalar(key) && key.value === 'abortOnFail' ? visit.REMOVE : undefined) });
+  return document.toString({ lineWidth: 0 });
+}

@@ -1,0 +1,41 @@
+// The descriptive part of EndpointType (node/api/endpoint.ts) that validation needs, and the file access that
+// validation is given. The members are declared as methods so that a registry of types with different options is
+// assignable.
+
+import type { ZodType } from 'zod';
+import { fail, type Problem } from '../base/errors.ts';
+import type { ValidationEnvironment } from '../api/endpoint.ts';
+import type { HeldConnections } from '../plan/scenario-types.ts';
+import type { MetricDeclaration } from '../stats/stats-types.ts';
+
+export interface EndpointKind {
+  readonly type: string;
+  readonly options: ZodType;
+  // biome-ignore lint/suspicious/noExplicitAny: every type has options of its own, which come out of its own schema above.
+  check?(options: any, facts: ValidationEnvironment): Problem[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  warnings?(options: any, written: unknown, facts: ValidationEnvironment): Problem[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  targets(options: any): readonly string[];
+  readonly metrics: readonly MetricDeclaration[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  metricsOf?(options: any): readonly MetricDeclaration[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  tagValues?(options: any): Readonly<Record<string, readonly string[]>>;
+  readonly names?: readonly string[];
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  costMillicores(options: any): number;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  uplinkBps?(options: any): number;
+  // biome-ignore lint/suspicious/noExplicitAny: as above.
+  connections?(options: any): HeldConnections;
+}
+
+/** Paths are relative to the scenario file. */
+export type ScenarioFiles = ValidationEnvironment;
+
+export const NO_FILES: ScenarioFiles = {
+  read: (path) => fail({ code: 'QUILT_FILE', message: `file ${path} does not exist` }),
+  fileExists: () => false,
+  commandExists: () => false,
+};

@@ -1,0 +1,116 @@
+// Imports curl commands, as typed or as produced by a browser's "Copy as cURL" for any shell. A sequence of commands
+// becomes a journey. Options for terminal output (-s, -o) are ignored.
+
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { stemOf } from '../../base/slug.ts';
+import { cmdCommands, isForCmd } from './cmd-commands.ts';
+import { type CurlCommand, curlAt, readCurl } from './curl-command.ts';
+import { contentTypeOf } from './headers.ts';
+import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
+import { journeyScenario } from './journey.ts';
+import type { RequestRecording, SentRequest } from './recording.ts';
+import { type ShellCapture, type ShellScript, shellCommands } from './shell-commands.ts';
+import { withComment } from './yaml-text.ts';
+
+/** curl may follow a prompt, a variable assignment, a path or sudo. */
+const CURL = /(?:^|[\s;&|(/\\])curl(?:\.exe)?\s/;
+/** Firefox escapes & as ^& for every shell, in case it is cmd.exe. */
+const isByFirefox = (text: string): boolean => / Firefox\/\d/.test(text) && !/[^^]&/.test(text.replaceAll(' && ', ''));
+
+export const curl: Importer = {
+  about: 'curl commands',
+  recognizes: ({ text }) => CURL.test(text.slice(0, 100_000)) || /Invoke-(WebRequest|RestMethod)/.test(text.slice(0, 10_000)),
+  read,
+};
+
+function read({ name, text }: ImportSource): Result<ImportedScenario> {
+  const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
+  if (/Invoke-(WebRequest|RestMethod)/.test(text)) return refuse('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
+  const script = scriptOf(text);
+  if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
+  const commands: CurlCommand[] = [];
+  const keeps = new Map<SentRequest, ShellCapture>();
+  for (const words of script.value.commands) {
+    const at = curlAt(words);
+    // Other commands only process the responses: jq, echo, sleep.
+    if (at === null) continue;
+    const read = readCurl(words.slice(at + 1));
+    if (!read.ok) return fail(...read.problems.map((problem) => ({ ...problem, file: name })));
+    commands.push(...read.value);
+    const kept = script.value.captures.get(words);
+    const answering = read.value.at(-1)?.requests.at(-1);
+    if (kept !== undefined && answering !== undefined) keeps.set(answering, kept);
+  }
+  const notes = commands.flatMap((command) => command.notes);
+  const sent = JSON.stringify(commands);
+  const requests = commands
+    .flatMap((command) => command.requests)
+    .map((request) => {
+      const [name, where] = keeps.get(request) ?? [];
+      // Many scripts store a response without sending it again.
+      if (name === undefined || !sent.includes(`\${captured.${name}}`)) return request;
+      if (where === null)
+        notes.push(`${name} is the whole response of ${request.url}: specify the part that your script uses under captures`);
+      return { ...request, captures: { [name]: where ?? { text: true } } };
+    });
+  if (requests.length === 0) return refuse('has no curl command with a URL', "use the form curl 'https://...'");
+  const { unset } = script.value;
+  if (unset.length > 0) notes.unshift(`$${unset.join(', $')} from your shell: pass -e ${unset[0]}=..., or set a value under variables`);
+  const placeholders = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];
+  if (placeholders.length > 0)
+    notes.unshift(`${[...new Set(placeholders)].join(', ')}: fill in the values, which are defined only in Postman or Insomnia`);
+  const shared = sharedByAll(commands);
+  notes.push(...shared.notes);
+  const host = /^https?:\/\/([^/:]+)/.exec(requests[0]?.url ?? '')?.[1] ?? 'curl';
+  return journeyScenario({
+    name: name === 'standard input' ? host : stemOf(name),
+    from: name,
+    ...hoistSharedOptions(requests, shared.options),
+    notes: [...new Set(notes)],
+    variables: Object.fromEntries(unset.map((each) => [each, ''])),
+  });
+}
+
+/** Behavior keys, with the curl options that set them. */
+const CONNECTION_OPTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
+
+/** All requests of a journey share the connection settings and the redirect policy. */
+function sharedByAll(commands: readonly CurlCommand[]): Pick<RequestRecording, 'options' | 'notes'> {
+  const options = Object.assign({}, ...commands.map((command) => command.options));
+  const differ = (of: (command: CurlCommand) => unknown): boolean => new Set(commands.map((each) => JSON.stringify(of(each)))).size > 1;
+  const mixed = [
+    ...Object.entries(CONNECTION_OPTIONS).flatMap(([key, written]) => (differ((command) => command.options[key]) ? [written] : [])),
+    ...(differ(({ followsRedirects }) => followsRedirects) ? ['-L'] : []),
+  ];
+  // Without -L, curl does not follow redirects.
+  if (!commands.some(({ followsRedirects }) => followsRedirects))
+    options.redirects = withComment(0, 'redirects are not followed, as in curl without -L');
+  return { options, notes: mixed.length === 0 ? [] : [`${mixed.join(', ')}: used in only some commands, but applied to all requests`] };
+}
+
+const EXPECTED = withComment('2xx', 'a redirect, for example to a login page, counts as a failure');
+/** A form submission is usually answered with a redirect to the next page. */
+const isForm = ({ method, headers, body }: SentRequest): boolean =>
+  method !== 'GET' && body !== null && ('parts' in body || /^application\/x-www-form/i.test(contentTypeOf({ headers })));
+
+/** Moves options that all requests share to the behavior. */
+function hoistSharedOptions(
+  requests: readonly SentRequest[],
+  options: RequestRecording['options'],
+): Pick<RequestRecording, 'requests' | 'options'> {
+  const isAlike = new Set(requests.map(({ requestOptions }) => JSON.stringify(requestOptions))).size === 1;
+  const isFollowing = options.redirects === undefined;
+  return {
+    requests: requests.map((request) => ({
+      ...request,
+      requestOptions: { ...(isAlike ? {} : request.requestOptions), ...(isFollowing || !isForm(request) ? {} : { expect: '2xx, 3xx' }) },
+    })),
+    options: { ...options, ...(isAlike ? requests[0]?.requestOptions : {}), ...(isFollowing ? {} : { expect: EXPECTED }) },
+  };
+}
+
+function scriptOf(text: string): Result<ShellScript> {
+  if (!isForCmd(text)) return shellCommands(isByFirefox(text) ? text.replace(/\^([&|])/g, '$1') : text);
+  const commands = cmdCommands(text).map((words) => words.map((word) => word.replaceAll('${', () => '$${')));
+  return ok({ commands, unset: [], captures: new Map() });
+}

@@ -1,0 +1,125 @@
+// Imports a HAR file, as saved by browsers and proxies, as the journey of one user. Entries are parsed one at a time,
+// so a file of hundreds of megabytes needs little more memory than its text. The other har-*.ts files select the
+// entries and handle redirects, think times and preexisting cookies.
+
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { stemOf } from '../../base/slug.ts';
+import { formatShortList, selectHarEntries } from './har-selection.ts';
+import { preexistingCookies } from './har-cookies.ts';
+import { type HarEntry, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
+import { collapseRedirects } from './har-redirects.ts';
+import { thinkTimes } from './har-times.ts';
+import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
+import { journeyScenario } from './journey.ts';
+import { itemsAt } from './json-list.ts';
+import type { SentRequest } from './recording.ts';
+
+export const har: Importer = {
+  about: 'a HAR file',
+  recognizes: ({ name, text }) => /^\ufeff?\s*\{\s*"log"\s*:/.test(text) || /\.har$/i.test(name),
+  read(source, options) {
+    const recording = parseHar(source.text);
+    if (recording.ok) return scenarioOf(source, recording.value, options);
+    return fail(...recording.problems.map((problem) => ({ ...problem, file: source.name })));
+  },
+};
+
+interface HarRecording {
+  /** Sorted by start time. */
+  readonly entries: readonly HarEntry[];
+  readonly notes: readonly string[];
+}
+
+function parseHar(text: string): Result<HarRecording> {
+  const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
+  const again = "save it again from the browser's network panel";
+  const items = itemsAt(text.replace(/^\ufeff/, ''), ['log', 'entries']);
+  if (items === null) return refuse('is not a HAR file: it has no log.entries', again);
+  const entries: HarEntry[] = [];
+  let isTruncated = false;
+  for (const item of items) {
+    if (item.text === null) {
+      isTruncated = true;
+      break;
+    }
+    const entry = parseHarEntry(item.text);
+    if (entry === null) return refuse(`request number ${entries.length + 1} cannot be parsed`, again);
+    // Drop the bodies of static assets, which make up most of a large file and are only counted.
+    entries.push(isStaticAsset(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
+  }
+  if (entries.length === 0 && isTruncated) return refuse('is truncated within its first request', again);
+  if (entries.length === 0) return refuse('contains no requests', 'open the network panel first, then load the page, then save');
+  const notes = isTruncated ? [`the file is truncated after ${entries.length} complete requests`] : [];
+  // Some tools write the entries in order of completion.
+  return ok({ entries: entries.toSorted((one, other) => one.startMs - other.startMs), notes });
+}
+
+function scenarioOf({ name, text }: ImportSource, recording: HarRecording, { keep = [] }: ImportOptions): Result<ImportedScenario> {
+  const chosen = selectHarEntries(recording.entries, keep);
+  if (chosen.entries.length === 0) {
+    const hint = chosen.notes.length === 0 ? 'record a visit to your own service' : chosen.notes.join('; ');
+    return fail({ code: 'QUILT_IMPORT', file: name, message: 'has no requests that a load test would make', hint });
+  }
+  const { entries, follows, ledTo } = collapseRedirects(chosen.entries, chosen.isOurs);
+  const thinks = thinkTimes(entries, recording.entries);
+  const cookie = preexistingCookies(chosen.entries);
+  const requests = entries.map((entry, index): SentRequest => {
+    const headers = entry.headers.filter(([field]) => field.toLowerCase() !== 'cookie');
+    return {
+      method: entry.method,
+      url: entry.url,
+      headers: cookie === '' ? headers : [...headers, ['cookie', cookie]],
+      body: entry.body,
+      response: responseOf(entry),
+      thinkMs: thinks[index] ?? 0,
+      isFollowed: entry.isFollowed,
+    };
+  });
+  const hasCookies = chosen.entries.some((entry) => entry.hasCookies);
+  // By default, Chromium removes cookies and credentials from an export.
+  const isSanitized = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
+  const options = {
+    ...(hasCookies || isSanitized ? { cookies: true } : {}),
+    ...(entries.some(({ isHttp2, url }) => isHttp2 && url.startsWith('https:')) ? { http2: true } : {}),
+    ...(follows ? {} : { redirects: 0 }),
+  };
+  const notes = [...recording.notes, ...missingIn(entries, { cookie, isCleaned: isSanitized }), ...chosen.notes];
+  return journeyScenario({
+    name: stemOf(name),
+    from: name,
+    requests,
+    sockets: chosen.sockets,
+    ledTo,
+    options,
+    notes,
+  });
+}
+
+/** Returns notes on data that the scenario needs but the recording lacks. */
+function missingIn(entries: readonly HarEntry[], { cookie, isCleaned: isSanitized }: { cookie: string; isCleaned: boolean }): string[] {
+  const parts = entries.flatMap(({ body }) => (body !== null && 'parts' in body ? body.parts : []));
+  const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isLost(text) ? [[file, name]] : [])));
+  const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
+  const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
+  return [
+    ...(cookie === '' ? [] : ['the recording starts logged in, and its cookies will expire: record again, starting with the login']),
+    ...(isSanitized
+      ? ['the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data']
+      : []),
+    ...(files.length === 0
+      ? []
+      : [
+          `the recording lacks the uploaded files: put ${formatShortList(files)} next to the scenario, and add ${formatShortList(fields)} under multipart`,
+        ]),
+    ...(bodiless.length === 0
+      ? []
+      : [
+          `the recording lacks the body of ${formatShortList(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: add it under multipart, form or json`,
+        ]),
+  ];
+}
+
+const hasLogin = ({ headers }: SentRequest): boolean => headers.some(([name]) => name.toLowerCase() === 'authorization');
+
+/** Binary data does not survive in JSON text. */
+const isLost = (text: string): boolean => text === '' || text.includes('\ufffd');

@@ -1,0 +1,44 @@
+// Detects which tool a file comes from and converts it to a scenario. It also explains what to do when another tool's
+// file is passed as a scenario.
+
+import { fail, type Problem, type Result } from '../../base/errors.ts';
+import { curl } from './curl.ts';
+import { har } from './har.ts';
+import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
+import { detectOtherTool, type OtherTool } from './other-tools.ts';
+import { sipp } from './sipp.ts';
+
+/** The first importer that recognizes a file reads it. */
+const IMPORTERS: readonly Importer[] = [har, sipp, curl];
+
+/** A HAR file can contain arbitrary text, which might look like another tool's format. */
+const unsupportedToolOf = (source: ImportSource): OtherTool | null => (har.recognizes(source) ? null : detectOtherTool(source.text));
+
+export function importScenario(source: ImportSource, options: ImportOptions = {}): Result<ImportedScenario> {
+  const other = unsupportedToolOf(source);
+  const importer = other === null ? IMPORTERS.find(({ recognizes }) => recognizes(source)) : undefined;
+  if (importer !== undefined) return importer.read(source, options);
+  const known = IMPORTERS.map(({ about }) => about).join(', ');
+  const message = other === null ? 'is not in a recognized format' : `is ${other.about}, which cannot be imported`;
+  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.hint ?? `supported formats: ${known}` });
+}
+
+/** Any text can mention curl, so the file must begin with the command. */
+const BEGINS_WITH_CURL = /^\s*(#[^\n]*\n\s*)*(\$ )?curl(\.exe)?\s/;
+
+/** Returns an error if the file belongs to another tool, or null if it is not recognized. */
+export function foreignFileProblem(source: ImportSource): Problem | null {
+  const { name, text } = source;
+  const problem = (about: string, hint: string): Problem => ({
+    code: 'QUILT_IMPORT',
+    file: name,
+    message: `is ${about}, not a scenario`,
+    hint,
+  });
+  const other = unsupportedToolOf(source);
+  if (other !== null) return problem(other.about, other.hint);
+  const importer = IMPORTERS.find((each) => each.recognizes(source) && (each !== curl || BEGINS_WITH_CURL.test(text)));
+  if (importer === undefined) return null;
+  const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a SIPp scenario' : importer.about;
+  return problem(about, `convert it with quilt-swarm new --from ${name}`);
+}

@@ -1,0 +1,30 @@
+// Recognizes files of other load testing tools, which cannot be imported, and suggests what to do instead.
+
+export interface OtherTool {
+  readonly about: string;
+  readonly hint: string;
+}
+
+const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a HAR recording';
+const GUIDE_HINT = `docs/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
+const STARTER_HINT = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
+
+const OTHERS: readonly (readonly [about: string, signature: RegExp, remedy: string])[] = [
+  ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, GUIDE_HINT],
+  ['a JMeter test plan', /<jmeterTestPlan\b/, STARTER_HINT],
+  ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/, STARTER_HINT],
+  ['a Locust file', /^\s*(from\s+locust\b|import\s+locust\b)/m, GUIDE_HINT],
+  ['an Artillery script', /^config:[\s\S]*^scenarios:|^scenarios:[\s\S]*^config:/m, GUIDE_HINT],
+  [
+    'a Postman collection',
+    /"_postman_id"|schema\.getpostman\.com/,
+    'copy its requests as cURL into a file, then convert that with quilt-swarm new --from requests.sh',
+  ],
+];
+/** The signatures appear near the start of a file. */
+const LENGTH_MAX = 20_000;
+
+export function detectOtherTool(text: string): OtherTool | null {
+  const found = OTHERS.find(([, signature]) => signature.test(text.slice(0, LENGTH_MAX)));
+  return found === undefined ? null : { about: found[0], hint: found[2] };
+}

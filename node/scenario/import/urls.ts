@@ -1,0 +1,102 @@
+// Converts the URLs of a recording to scenario syntax: hosts become targets, paths become relative, and values from
+// earlier responses become references. URLs are split by hand, because the URL parser would normalize some of them.
+
+import type { ValueCorrelator, ValueLocation } from './value-correlator.ts';
+
+export interface RecordedUrl {
+  /** https://host:port, or ''. */
+  readonly origin: string;
+  /** Path and query, as they were sent. */
+  readonly rest: string;
+}
+
+export function splitRecordedUrl(url: string): RecordedUrl {
+  const [, origin = '', rest = ''] = /^(https?:\/\/[^/?#\\]+)([^#]*)/i.exec(url) ?? [];
+  return { origin: origin.replace(/^[^:]+:\/\/(?:[^@]*@)?/, (start) => start.slice(0, start.indexOf('//') + 2).toLowerCase()), rest };
+}
+
+const LOOPBACK = /^(127(?:\.\d+){3}|\[::1\])(?=:|$)/;
+
+/** Returns the base of a target name: the first label of a host name, or `host_` and an IP address. */
+function wordOf(host: string): string {
+  const own = host.replace(LOOPBACK, 'localhost');
+  return /^[a-z][\w-]*(?=\.)/i.exec(own)?.[0] ?? (/^[\d[]/.test(own) ? `host_${own}` : own);
+}
+
+/** Maps origins to target names. A single origin is named `service`; with several, each is named after the first label of its host. */
+export function targetNames(origins: readonly string[]): ReadonlyMap<string, string> {
+  const names = new Map<string, string>();
+  const all = [...new Set(origins)];
+  for (const origin of all) {
+    const host = origin.slice(origin.indexOf('//') + 2);
+    const base =
+      all.length === 1
+        ? 'service'
+        : wordOf(host)
+            .replace(/[^\w-]+/g, '_')
+            .replace(/_$/, '')
+            .replace(/^(?=[^A-Za-z_])/, '_')
+            .slice(0, 40);
+    let name = base;
+    // Separate the counter from a trailing port number.
+    for (let count = 2; [...names.values()].includes(name); count++) name = `${base}${/\d$/.test(base) ? '_' : ''}${count}`;
+    names.set(origin, name);
+  }
+  return names;
+}
+
+function decoded(text: string): string {
+  try {
+    return decodeURIComponent(text);
+  } catch {
+    return text;
+  }
+}
+
+/** `prefixOf` returns the text that precedes the path. */
+export function urlText(url: string, values: ValueCorrelator, prefixOf: (address: RecordedUrl) => string): string {
+  const address = splitRecordedUrl(url);
+  const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
+  for (const link of [url, rest]) {
+    const written = values.write(link, { in: 'path', name: '' });
+    if (written.startsWith('${captured.')) return written;
+  }
+  /** A part keeps its original encoding unless it becomes a reference. */
+  const part = (raw: string, location: ValueLocation): string => {
+    const plain = location.in === 'query' ? decoded(raw.replaceAll('+', ' ')) : decoded(raw);
+    const written = values.write(plain, location, location.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
+    return written === values.literal(plain) ? values.literal(raw) : written;
+  };
+  const [path = '', ...queries] = rest.split('?');
+  const segments = path.split('/');
+  const writtenPath = segments.map((word, index) => part(word, { in: 'path', name: segments[index - 1] ?? '' })).join('/');
+  if (queries.length === 0) return prefixOf(address) + writtenPath;
+  const fields = queries.join('?').split('&');
+  const query = fields.map((field) => {
+    const equals = field.indexOf('=');
+    if (equals < 0) return values.literal(field);
+    const name = field.slice(0, equals);
+    return `${values.literal(name)}=${part(field.slice(equals + 1), { in: 'query', name: decoded(name) })}`;
+  });
+  return `${prefixOf(address)}${writtenPath}?${query.join('&')}`;
+}
+
+const NAME_LENGTH_MAX = 80;
+/** Longer URLs get a name, because they would fill a table row. */
+const PLAIN_LENGTH_MAX = 50;
+
+/**
+ * Returns a request name for tables and thresholds where the method and URL are unsuitable. It omits the query and
+ * shows IDs as {id}. `sent` is the recorded URL, used if `url` is a captured link. `operation` is the GraphQL or
+ * JSON-RPC operation.
+ */
+export function requestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
+  const isPlain = !/[?$]/.test(url) && url.length <= PLAIN_LENGTH_MAX;
+  if (isPlain && operation === undefined) return undefined;
+  const path = (url.startsWith('${captured.') ? splitRecordedUrl(sent).rest : url)
+    .replace(/\?.*$/s, '')
+    .replace(/^\$\{targets\.[\w-]+\}/, '')
+    .replace(/\$\{(?:captured|vars)\.([\w-]+)[^}]*\}/g, '{$1}');
+  const whole = `${method} ${path}${operation === undefined ? '' : ` ${operation}`}`.replace(/\$+\{/g, '{');
+  return whole.length <= NAME_LENGTH_MAX ? whole : `${whole.slice(0, NAME_LENGTH_MAX - 3)}...`;
+}

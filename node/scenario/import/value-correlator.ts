@@ -1,0 +1,170 @@
+// Correlates the values of a recording while writing them into a scenario. A value that a response returned and a later
+// request sends back becomes a capture, and a password or key becomes a variable. All other text is written literally,
+// with `${` escaped. A value that the user sent before any response contained it is treated as user input.
+
+import { type ResponseValue, responseValuesOf } from './response-values.ts';
+import type { RecordedResponse } from './recording.ts';
+
+/** Where a value occurs in a request. The surrounding names distinguish short IDs from other numbers. */
+export interface ValueLocation {
+  readonly in: 'path' | 'query' | 'header' | 'json' | 'form' | 'text';
+  /** The field name, or the preceding segment in a path. */
+  readonly name: string;
+}
+
+interface Origin extends ResponseValue {
+  readonly request: number;
+}
+
+const SECRET_FIELD = /passw|passphrase|pwd|secret|api[-_]?key|access[-_]?key|(^|[-_])(pin|otp|cvv|cvc)$|credential/i;
+/** With these names, only a machine-generated value is a secret: `key=title` just sorts a list. */
+const SECRET_TOKEN = /^(key|token|sig|signature|jwt|bearer)$|(^|[-_])(access|auth|refresh|id|session|bearer)[-_]?token$/i;
+const SECRET_HEADER = /^(authorization|proxy-authorization|cookie)$|api-?key|secret|(^|-)token$|auth-?token/i;
+/** Field names that denote IDs. */
+const ID_NAME =
+  /(^|[_-])(id|uuid|guid|key|code|token|nonce|slug|number|no|hash|cursor)$|[a-z](Id|ID|Uuid|Key|Code|Token|Nonce|Hash|Cursor)$/;
+const ID_LENGTH_MAX = 64;
+/** Shorter values are usually page numbers or counts. */
+const SAME_LENGTH_MIN = 4;
+/** Maximum origins kept per value, because the same short number can mean many things. */
+const ORIGINS_MAX = 16;
+/** Filter for numbers in JSON. A variable that is the whole value keeps its own type there. */
+export const JSON_FILTER = ' | json';
+const NAME_LENGTH_MAX = 40;
+
+/** Returns true for a machine-generated value, as opposed to a word or something that a person would type. */
+const isToken = (text: string): boolean =>
+  text.length >= 8 && !/[\s,;"'<>{}]/.test(text) && /\d/.test(text) && (/[A-Za-z]/.test(text) || /^\d{8,}$/.test(text));
+const isId = (text: string): boolean => text.length <= ID_LENGTH_MAX && /^[\w-]*\d[\w-]*$/.test(text);
+
+const isSecretField = (name: string, text: string): boolean => SECRET_FIELD.test(name) || (SECRET_TOKEN.test(name) && isToken(text));
+
+/** Returns a valid scenario identifier that is not taken yet. */
+function unusedName(text: string, isTaken: (name: string) => boolean): string {
+  const base = text
+    .replace(/\W+/g, '_')
+    .replace(/^(?=\d)|^$/, '_')
+    .slice(0, NAME_LENGTH_MAX);
+  let name = base;
+  for (let count = 2; isTaken(name); count++) name = `${base}${count}`;
+  return name;
+}
+
+const singular = (word: string): string => word.toLowerCase().replace(/ies$/, 'y').replace(/s$/, '');
+
+export class ValueCorrelator {
+  /** Escapes recorded text for use in a scenario. */
+  readonly literal: (text: string) => string;
+  /** Default values by variable name. */
+  readonly variables = new Map<string, string | number>();
+  readonly #origins = new Map<string, Origin[]>();
+  readonly #sent = new Set<string>();
+  readonly #captures: Map<string, unknown>[] = [];
+  readonly #names = new Map<string, string>();
+
+  readonly #wanted: ReadonlySet<string> | undefined;
+
+  /**
+   * `variables` is given if the texts already refer to variables. `wanted` holds every text that will be written, so
+   * that only those are kept from long responses; without it, nothing is learned from responses.
+   */
+  constructor(variables?: Readonly<Record<string, string>>, wanted?: ReadonlySet<string>) {
+    this.#wanted = wanted;
+    this.literal = variables === undefined ? (text) => text.replaceAll('${', () => '$${') : (text) => text;
+    for (const [name, value] of Object.entries(variables ?? {})) this.variables.set(name, value);
+  }
+
+  /** Records the values of a response. `url` provides context: IDs in the response to /rooms are room IDs. */
+  learn(request: number, url: string, response: RecordedResponse): void {
+    const wanted = this.#wanted;
+    if (wanted === undefined) return;
+    for (const found of responseValuesOf(response)) {
+      const { value } = found;
+      if (!wanted.has(value) || this.#sent.has(value) || !(isToken(value) || isId(value))) continue;
+      const origins = this.#origins.get(value) ?? [];
+      if (origins.length < ORIGINS_MAX) origins.push({ ...found, request, context: `${url} ${found.context}`.toLowerCase() });
+      this.#origins.set(value, origins);
+    }
+  }
+
+  /** Every text that has been written. */
+  get sent(): ReadonlySet<string> {
+    return this.#sent;
+  }
+
+  /** Returns the captures that this request needs. */
+  capturesOf(request: number): Readonly<Record<string, unknown>> | undefined {
+    const captures = this.#captures[request];
+    return captures === undefined ? undefined : Object.fromEntries(captures);
+  }
+
+  /** Converts a sent value to a capture reference, a variable or a literal. `filter` is the template filter that its position needs. */
+  write(text: string, location: ValueLocation, filter = ''): string {
+    if (text === '') return '';
+    const origin = this.#originOf(text, location);
+    this.#sent.add(text);
+    if (origin !== undefined) return this.#reference(text, origin, filter);
+    const isSecret =
+      location.in === 'header' ? SECRET_HEADER.test(location.name) : location.in !== 'path' && isSecretField(location.name, text);
+    // A variable's default cannot contain a template reference, and neither can an override.
+    if (!isSecret || text.includes('${')) return this.literal(text);
+    return this.#variable(location.name, filter === JSON_FILTER ? Number(text) : text, filter === JSON_FILTER ? '' : filter);
+  }
+
+  /** Handles a value after a scheme word, such as `Bearer TOKEN` or `Token token=...`. */
+  writeHeader(name: string, text: string): string {
+    const [, scheme, token] = /^([A-Za-z][\w-]* )(\S+)$/.exec(text) ?? [];
+    if (scheme === undefined || token === undefined) return this.write(text, { in: 'header', name });
+    return this.literal(scheme) + this.write(token, { in: 'header', name });
+  }
+
+  /** Replaces the tokens in a text of unknown format. */
+  writeText(text: string): string {
+    let written = '';
+    let from = 0;
+    for (const match of text.matchAll(/[\w.~+/=-]{16,}/g)) {
+      const origin = this.#originOf(match[0], { in: 'text', name: '' });
+      this.#sent.add(match[0]);
+      // A reference after `$` would form the escape `$${`.
+      if (origin === undefined || text[match.index - 1] === '$') continue;
+      written += this.literal(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
+      from = match.index + match[0].length;
+    }
+    return written + this.literal(text.slice(from));
+  }
+
+  #variable(name: string, value: string | number, filter = ''): string {
+    const { variables } = this;
+    const plain = name.toLowerCase() === 'authorization' ? 'token' : name;
+    const own = unusedName(plain, (taken) => variables.has(taken) && variables.get(taken) !== value);
+    variables.set(own, value);
+    return `\${vars.${own}${filter}}`;
+  }
+
+  #originOf(text: string, location: ValueLocation): Origin | undefined {
+    const origins = this.#origins.get(text);
+    if (origins === undefined || isToken(text)) return origins?.[0];
+    // Matches a value that is sent back under the same name, such as passcode.
+    const same = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === location.name);
+    if (same !== undefined || (location.in !== 'path' && !ID_NAME.test(location.name))) return same;
+    const ids = origins.filter(({ name }) => ID_NAME.test(name));
+    // room_id and /rooms/7 refer to IDs that came from rooms.
+    const about = singular(location.in === 'path' ? location.name : location.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
+    if (about === '') return ids.length === 1 ? ids[0] : undefined;
+    return ids.find(({ context }) => context.includes(about));
+  }
+
+  #reference(text: string, { request, name, capture, isHtml }: Origin, filter: string): string {
+    const captures = this.#captures[request] ?? new Map<string, unknown>();
+    this.#captures[request] = captures;
+    const key = `${request} ${text}`;
+    let own = this.#names.get(key);
+    if (own === undefined) {
+      const taken = new Set(this.#names.values());
+      own = unusedName(name, (each) => taken.has(each));
+      this.#names.set(key, own);
+      captures.set(own, capture);
+    }
+    return `\${captured.${own}${isHtml ? ' | html' : filter}}`;
+  }
+}

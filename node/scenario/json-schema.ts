@@ -1,0 +1,82 @@
+// Generates the JSON Schema for editors (yaml-language-server) from the same zod schemas that validate scenarios. The
+// options of each endpoint type apply under `behavior:` when that type is selected. ${vars.X} is also allowed wherever
+// a value other than plain text is expected.
+
+import { z } from 'zod';
+import type { FaultRegistry } from '../faults/fault.ts';
+import type { EndpointKind } from './endpoint-kind.ts';
+import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
+import { faultsSchemaOf, scenarioSchema } from './schema.ts';
+
+type Json = { [key: string]: unknown };
+
+const isJson = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** Draft 2020-12. The output is deterministic, because a test compares it with the committed file. */
+export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
+  const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
+  const whole = generate(scenarioSchema.extend({ faults: faultsSchemaOf(Object.fromEntries(typeFields)) }), 'scenario');
+  const parts = { ...(whole.$defs as Json) };
+  const groups = at(whole, 'properties', 'groups', 'additionalProperties');
+  const byType = [...kinds].sort((a, b) => (a.type < b.type ? -1 : 1));
+  groups.allOf = byType.map(({ type, options }) => {
+    const { $schema: _dialect, $defs, ...behavior } = generate(options, type);
+    Object.assign(parts, $defs);
+    // biome-ignore lint/suspicious/noThenProperty: a keyword of JSON Schema, not a promise.
+    return { if: { properties: { type: { const: type } } }, then: { properties: { behavior } } };
+  });
+  const properties = groups.properties as Json;
+  properties.type = { ...(properties.type as Json), examples: byType.map(({ type }) => type) };
+  return { ...whole, title: 'quilt-swarm scenario', $defs: parts };
+}
+
+/** Returns the contents of scenarios/scenario.schema.json. */
+export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: FaultRegistry): string =>
+  `${JSON.stringify(editorSchema(kinds, faultTypes), null, 2)}\n`;
+
+/** Reused schemas go under $defs, with names that are unique to this schema. */
+function generate(schema: z.ZodType, name: string): Json {
+  const whole = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
+  const text = JSON.stringify(allowVariables(addStandardKeys(whole))).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
+  return JSON.parse(text) as Json;
+}
+
+/** Adds the standard name of each key that has one, and marks the older name as deprecated. Either name satisfies `required`. */
+function addStandardKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(addStandardKeys);
+  if (!isJson(value)) return value;
+  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, addStandardKeys(inner)]));
+  if (copy.type !== 'object' || !isJson(copy.properties)) return copy;
+  const properties = copy.properties;
+  for (const [older, standard] of STANDARD_KEYS) {
+    const field = properties[older];
+    if (!isJson(field) || standard in properties) continue;
+    properties[standard] = field;
+    properties[older] = { ...field, description: `Older name of ${standard}.`, deprecated: true };
+    if (!Array.isArray(copy.required) || !copy.required.includes(older)) continue;
+    copy.required = copy.required.filter((key) => key !== older);
+    copy.allOf = [...((copy.allOf as Json[] | undefined) ?? []), { oneOf: [{ required: [standard] }, { required: [older] }] }];
+  }
+  return copy;
+}
+
+const NON_STRING_TYPES: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
+const VARIABLE = { type: 'string', pattern: '\\$\\{' };
+
+function allowVariables(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(allowVariables);
+  if (!isJson(value)) return value;
+  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, allowVariables(inner)]));
+  const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
+  if (!NON_STRING_TYPES.has(copy.type) && !isPatterned) return copy;
+  const { description, default: initial, deprecated, ...strict } = copy;
+  const notes = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
+  return { ...notes, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };
+}
+
+function at(json: Json, ...path: readonly string[]): Json {
+  let inner: unknown = json;
+  for (const step of path) inner = isJson(inner) ? inner[step] : undefined;
+  if (!isJson(inner)) throw new Error(`the generated schema has no ${path.join('.')}`);
+  return inner;
+}

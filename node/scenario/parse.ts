@@ -1,0 +1,276 @@
+// Parses scenario text to a ValidScenario, or returns all problems of the file together. The order is YAML, variables,
+// targets, data and references, then each section and group against its schema, and then the checks across sections. An
+// invalid section does not stop the others from being validated, and problems that only follow from another, such as a
+// variable without a value, are omitted. The function is pure: all file access goes through `files`.
+
+import type { ZodType, z } from 'zod';
+import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import type { FaultRegistry } from '../faults/fault.ts';
+import { withUnimpairedRemainder } from '../plan/impairment.ts';
+import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
+import {
+  checkBehavior,
+  checkGroup,
+  checkMeetingCall,
+  collectBehaviorWarnings,
+  type GroupCheckContext,
+  kindOfGroup,
+  metricsOfBehavior,
+  type ParsedBehavior,
+  type WrittenGroup,
+} from './validate/groups.ts';
+import { checkRun } from './validate/run.ts';
+import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
+import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
+import { checkFaultSchedule, writtenFaults } from './validate/fault-schedule.ts';
+import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
+import { namesAt } from './validate/names-at.ts';
+import { keyText } from '../base/yaml/problems.ts';
+import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
+import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
+import { asSpelled, hintForKey, keysAt, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
+import { withTotal } from './total.ts';
+import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
+
+export interface ParseOptions {
+  /** Variables passed with -e. */
+  readonly variables?: Readonly<Record<string, string>>;
+  readonly endpointTypes: readonly EndpointKind[];
+  /** If omitted, the fault schedule is skipped, because a worker does not need it. */
+  readonly faultTypes?: FaultRegistry;
+  /** Access to the scenario's folder. If omitted, every file is missing. */
+  readonly files?: ScenarioFiles;
+}
+
+/** State shared by all steps: the tree after substitution, and the findings. */
+interface ParseState extends ValidationContext {
+  readonly tree: Mapping;
+  readonly substituted: SubstitutedTree;
+}
+
+export function parseScenario(text: string, fileName: string, options: ParseOptions): Result<ValidScenario> {
+  const source = parseYamlSource(text, fileName);
+  if (!source.ok) return source;
+  const root = source.value.value;
+  if (typeof root !== 'object' || root === null || Array.isArray(root)) {
+    const hint = 'start with name: and groups:; quilt-swarm new creates a starter scenario';
+    return fail({ code: 'QUILT_SCENARIO_TYPE', file: fileName, line: 1, column: 1, message: 'a scenario must be a map of keys', hint });
+  }
+  const usedFiles = new Set<string>();
+  const files = recordingFileUse(options.files ?? NO_FILES, usedFiles);
+  const resolved = resolveVariables(mappingOf(root).variables, options.variables ?? {}, source.value.spellingOf);
+  const targets = resolveTargets(resolved, mappingOf(root).targets);
+  const loaded = loadTables(mappingOf(root).data, resolved, files);
+  const substituted = substituteTree(root, resolved, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
+  const findings = [...resolved.findings, ...loaded.findings];
+  const state: ParseState = {
+    tree: mappingOf(withSchemaKeys(scenarioSchema, substituted.value, [], findings)),
+    substituted,
+    findings,
+    warnings: [],
+    isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
+  };
+  checkTopLevel(state);
+  checkTargets(mappingOf(root).targets, targets, resolved, state.findings);
+  const scenario = assemble(state, { resolved, targets, loaded, files, kinds: options.endpointTypes, faultTypes: options.faultTypes });
+  const problems = [...source.value.problems, ...locateFindings(state, state.findings, source.value, fileName)];
+  if (problems.length > 0 || scenario === null) return fail(...problems);
+  return ok({
+    ...scenario,
+    files: [...usedFiles].sort(),
+    notes: [...source.value.notes, ...scenario.notes, ...locateFindings(state, state.warnings, source.value, fileName)],
+  });
+}
+
+/** Reports unknown top-level keys. */
+function checkTopLevel({ tree, findings }: ParseState): void {
+  const known = keysAt(scenarioSchema, []);
+  for (const key of Object.keys(tree)) {
+    if (known.includes(key)) continue;
+    findings.push({
+      path: [key],
+      part: 'key',
+      code: 'QUILT_SCENARIO_UNKNOWN_KEY',
+      message: 'is not a known key here',
+      hint: hintForKey(key, known),
+    });
+  }
+}
+
+interface ParseInputs {
+  readonly resolved: ResolvedVariables;
+  readonly targets: Record<string, string>;
+  readonly loaded: LoadedTables;
+  readonly files: ScenarioFiles;
+  readonly kinds: readonly EndpointKind[];
+  readonly faultTypes: FaultRegistry | undefined;
+}
+
+function assemble(state: ParseState, parts: ParseInputs): ValidScenario | null {
+  const section = <T>(name: string, schema: ZodType<T>): T | undefined => checkValue(state, schema, state.tree[name], [name]);
+  const name = section('name', scalarSections.name);
+  const description = section('description', scalarSections.description);
+  const deadline = section('deadline', scalarSections.deadline);
+  const setupMsMax = section('setupTimeout', scalarSections.setupTimeout);
+  const gracefulStopMs = section('gracefulStop', scalarSections.gracefulStop);
+  const seed = section('seed', scalarSections.seed);
+  const policies = policiesOf(section('policies', scalarSections.policies));
+  const tags = section('tags', scalarSections.tags);
+  const shards = section('shards', scalarSections.shards);
+  const total = section('total', scalarSections.total);
+  const before = state.findings.length;
+  const written = section('meetings', scalarSections.meetings);
+  for (const name of ['provision', 'teardown'] as const)
+    if (written?.[name] !== undefined) checkMeetingCall(written[name], ['meetings', name], parts.files, state.findings);
+  const isMeetingsBroken = state.findings.length > before;
+  const facts: GroupCheckContext = {
+    kinds: parts.kinds,
+    meetingCount: isMeetingsBroken ? null : (written?.count ?? 0),
+    tables: parts.loaded.tables,
+    tableNames: parts.loaded.names,
+    machine: parts.files,
+    gracefulStopMs: gracefulStopMs ?? 0,
+    deadlineMs: deadline ?? null,
+    tags: tags ?? {},
+  };
+  const { groups, emitted } = groupsOf(state, facts);
+  const faults = writtenFaults(state, state.tree.faults);
+  const metrics: ScenarioMetrics = { ...emitted, faults: faults.map((fault) => fault.name) };
+  const thresholds = checkThresholds(state, state.tree.thresholds, metrics);
+  const run = checkRun(
+    withTotal(groups, total ?? {}, state.findings),
+    { deadlineMs: deadline ?? null, setupMsMax: setupMsMax ?? 0, gracefulStopMs: gracefulStopMs ?? 0 },
+    state.findings,
+  );
+  const loadMs = groups.length > 0 && groups.length === emitted.groups.length ? run.endMs : null;
+  const faultSchedule =
+    parts.faultTypes && checkFaultSchedule(state, state.tree, faults, { types: parts.faultTypes, metrics, loadMs, policies });
+  if (state.findings.length > 0) return null;
+  return {
+    name: name ?? '',
+    description: description ?? '',
+    seed: seed ?? 0,
+    variables: parts.resolved.variables,
+    targets: parts.targets,
+    meetings:
+      written === undefined ? null : { count: written.count, provision: written.provision ?? null, teardown: written.teardown ?? null },
+    groups: run.groups,
+    thresholds,
+    ...(faultSchedule ? { timetable: faultSchedule } : {}),
+    policies,
+    deadlineMs: run.deadlineMs,
+    setupMsMax: setupMsMax ?? 0,
+    gracefulStopMs: gracefulStopMs ?? 0,
+    shardEndpoints: shards?.endpoints ?? null,
+    shardMeetings: shards?.meetings ?? null,
+    tags: tags ?? {},
+    files: [],
+    notes: parts.loaded.notes,
+  };
+}
+
+function groupsOf(state: ParseState, facts: GroupCheckContext): { groups: ValidGroup[]; emitted: Omit<ScenarioMetrics, 'faults'> } {
+  const written = state.tree.groups;
+  const names = Object.keys(mappingOf(written));
+  if (names.length === 0) {
+    const hint = 'groups: {visitors: {type: http, load: ..., behavior: ...}}';
+    state.findings.push({
+      path: ['groups'],
+      part: 'key',
+      code: 'QUILT_SCENARIO_MISSING',
+      message: 'must be a map with at least one group',
+      hint,
+    });
+  }
+  const groups: ValidGroup[] = [];
+  const groupMetrics: GroupMetrics[] = [];
+  let isIncomplete = false;
+  for (const [index, name] of names.entries()) {
+    const path = ['groups', name];
+    if (!isName(name))
+      state.findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+    const raw = mappingOf(mappingOf(written)[name]);
+    const kind = kindOfGroup(raw.type, path, facts.kinds, state.findings);
+    const behavior = kind === null ? null : behaviorOf(state, kind, raw, path, facts);
+    isIncomplete ||= kind === null || (behavior === null && kind.metricsOf !== undefined);
+    const { behaviour: _, ...rest } = raw;
+    const group = checkValue<WrittenGroup>(state, groupSchema, typeof raw.behaviour === 'object' ? rest : mappingOf(written)[name], path);
+    const tags = { ...facts.tags, ...group?.tags };
+    if (kind !== null)
+      groupMetrics.push({
+        group: name,
+        type: kind.type,
+        metrics: behavior === null ? kind.metrics : metricsOfBehavior(behavior),
+        tags,
+        networks: group?.impairment === undefined ? [] : withUnimpairedRemainder(group.impairment).map((part) => part.name),
+        tagValues: behavior === null ? {} : (kind.tagValues?.(behavior.options) ?? {}),
+      });
+    const valid = group === undefined ? null : checkGroup(name, index, group, behavior, facts, state.findings);
+    if (valid !== null) groups.push(valid);
+  }
+  return { groups, emitted: { groups: names, groupMetrics, isIncomplete } };
+}
+
+function behaviorOf(
+  state: ParseState,
+  kind: EndpointKind,
+  raw: Mapping,
+  path: readonly string[],
+  facts: GroupCheckContext,
+): ParsedBehavior | null {
+  const before = state.findings.length;
+  // Accepts the British spelling.
+  const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
+  const options = checkValue(state, kind.options, raw[key] ?? {}, [...path, key]);
+  if (state.findings.length > before) return null;
+  const behavior = { kind, options };
+  checkBehavior(behavior, [...path, key], facts.machine, state.findings);
+  collectBehaviorWarnings(behavior, raw[key], [...path, key], facts.machine, state.warnings);
+  return behavior;
+}
+
+/** Adds the file, line, column and key to findings. Findings caused by a variable without a value are omitted. */
+function locateFindings({ substituted }: ParseState, findings: readonly ScenarioFinding[], source: YamlSource, file: string): Problem[] {
+  const problems: Problem[] = [];
+  for (const finding of findings) {
+    const path = pathAsWritten(source.value, finding.path);
+    const { part, code, message, hint } = asSpelled(finding, source.spellingOf(path));
+    if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
+    const shown = { code, message, ...(hint === undefined ? {} : { hint }) };
+    const first = String(path[0] ?? '');
+    if (first.startsWith('-e ')) problems.push({ ...shown, key: first });
+    else problems.push({ ...shown, file, ...source.positionOf(path, part), key: keyText(path) });
+  }
+  const seen = new Set<string>();
+  return problems.filter(({ line, column, key, message }) => {
+    const id = `${line}:${column}:${key}:${message}`;
+    return seen.has(id) ? false : seen.add(id);
+  });
+}
+
+/** Records which files a scenario uses, so that the bundle can include them. */
+function recordingFileUse(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
+  const note = (path: string, exists: boolean): boolean => {
+    if (exists) used.add(path);
+    return exists;
+  };
+  return {
+    read: (path) => {
+      const bytes = files.read(path);
+      note(path, bytes.ok);
+      return bytes;
+    },
+    fileExists: (path) => note(path, files.fileExists(path)),
+    commandExists: (name) => files.commandExists(name),
+  };
+}
+
+function policiesOf(written: z.output<typeof scalarSections.policies> | undefined): ValidPolicies {
+  const { onNodeLoss: loss = 'reassign', onCoordinatorLoss = 'terminate' } = written ?? {};
+  return {
+    onNodeLoss: typeof loss === 'string' ? { kind: loss } : { kind: 'tolerate', percent: Number.parseFloat(loss.tolerate) },
+    onCoordinatorLoss,
+  };
+}

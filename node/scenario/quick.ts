@@ -1,0 +1,141 @@
+// Generates a complete scenario from a single address, so that a first run takes one command. The URL scheme selects
+// the endpoint type. The result is ordinary scenario text that is saved in the run folder as a starting point.
+
+import { formatDuration } from '../base/duration.ts';
+import { slugify } from '../base/slug.ts';
+
+/** Returns true for an address that can be run in place of a scenario file. */
+export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
+
+export const QUICK_USERS = 10;
+export const QUICK_MS = 30_000;
+/** Fraction of the run spent ramping up, at most ten seconds, because real users do not all arrive at once. */
+const RAMP_FRACTION = 0.2;
+const RAMP_MS_MAX = 10_000;
+
+/** Returns the durations of a ramp-up and of a hold for the remaining time. */
+export function quickStages(lengthMs: number): { readonly ramp: string; readonly hold: string } {
+  const rampMs = Math.min(RAMP_MS_MAX, Math.round(lengthMs * RAMP_FRACTION));
+  return { ramp: formatDuration(rampMs), hold: formatDuration(lengthMs - rampMs) };
+}
+
+export interface QuickInit {
+  readonly endpoints?: number | undefined;
+  readonly rate?: number | undefined;
+  readonly for?: number | undefined;
+}
+
+const escaped = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
+const quoted = (text: string): string => `'${escaped(text)}'`;
+
+/** The parts of a scenario as unindented lines, which the caller assembles. */
+export interface QuickParts {
+  readonly name: string;
+  /** Quoted for YAML. */
+  readonly target: string;
+  readonly type: string;
+  readonly load: string;
+  readonly stay: string | null;
+  readonly behavior: readonly string[];
+  readonly thresholds: readonly string[];
+}
+
+export function quickParts(written: string, init: QuickInit): QuickParts {
+  const scheme = written.slice(0, written.indexOf(':')).toLowerCase();
+  // A stream has only one publisher.
+  const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS } = init;
+  const address = written.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
+  const { host, origin, path } = partsOf(address);
+  const { ramp, hold } = quickStages(lengthMs);
+  const [type, behavior, thresholds] = kinds(scheme, { address, path, isArrival: rate !== undefined });
+  return {
+    name: slugify(host) || 'target',
+    target: quoted(origin),
+    type,
+    load: `{ ${rate === undefined ? `endpoints: ${endpoints}` : `rate: ${rate}`}, shape: [{ ramp: 100%, over: ${ramp} }, { hold: ${hold} }] }`,
+    stay: rate === undefined ? null : '5s',
+    behavior,
+    thresholds,
+  };
+}
+
+export function quickScenario(address: string, init: QuickInit): string {
+  const { name, target, type, load, stay, behavior, thresholds } = quickParts(address, init);
+  return `name: ${name}
+targets:
+  service: ${target}
+groups:
+  people:
+    type: ${type}
+    load: ${load}${stay === null ? '' : `\n    stay: ${stay}                # maximum: an endpoint that finishes leaves earlier`}
+    behavior:
+${behavior.map((line) => `      ${line}`).join('\n')}
+thresholds:
+${thresholds.map((line) => `  ${line}`).join('\n')}
+`;
+}
+
+/** For a run, whose scenario is shown and stored. A password in the address becomes a variable, as if passed with -e. */
+export function quickRun(address: string, init: QuickInit): { readonly text: string; readonly variables: Record<string, string> } {
+  const text = quickScenario(address, init);
+  const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
+  if (password === undefined) return { text, variables: {} };
+  const without = text.replaceAll(`:${escaped(password)}@`, () => ':${vars.password}@');
+  return {
+    text: `${without}variables:\n  password: { required: true }   # -e password=..., URL-encoded\n`,
+    variables: { password },
+  };
+}
+
+interface AddressParts {
+  readonly host: string;
+  readonly origin: string;
+  readonly path: string;
+}
+
+function partsOf(address: string): AddressParts {
+  const [, scheme = '', rest = ''] = /^([a-z\d]+):(?:\/\/)?(.*)$/i.exec(address) ?? [];
+  const authority = /^(?:[^/?#]*:[^/?#]*@)?[^/?#;]*/.exec(rest)?.[0] ?? '';
+  const host = authority.slice(authority.lastIndexOf('@') + 1);
+  const isCall = /^(sip|h323)/i.test(scheme);
+  return { host, origin: isCall ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };
+}
+
+/** Includes DASH, so that viewers report it as unsupported. Testing the manifest as a plain page would pass misleadingly. */
+const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3u8|mpd)/i.test(path);
+
+type Kind = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
+
+function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
+  if (scheme.startsWith('wh')) {
+    const name = scheme.slice(0, 4);
+    // The bit rate threshold catches a stalled stream, which loses no packets. `webrtc_frozen` would fail an audio-only
+    // stream for lack of samples.
+    const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
+    return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
+  }
+  if (scheme.startsWith('http') && isStream(path)) {
+    const repeat = isArrival ? [] : ['repeat: true              # an on-demand stream may be shorter than the run'];
+    return [
+      'hls',
+      [`url: ${quoted(address)}`, ...repeat],
+      ['hls_req_failed: rate<1%', 'hls_first_frame: p(95)<5000', 'hls_stalled: rate<1%'],
+    ];
+  }
+  if (scheme.startsWith('http')) {
+    const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one virtual user';
+    return [
+      'http',
+      ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quoted(path)}`],
+      ['http_req_failed: rate<1%', 'http_req_duration: p(95)<2000'],
+    ];
+  }
+  if (scheme.startsWith('ws')) {
+    // A Socket.IO server rejects clients that do not use its protocol.
+    const protocol = /\/socket\.io(\/|\?|$)|[?&]EIO=\d/.test(path) ? ['protocol: socket.io'] : [];
+    return ['websocket', [`url: ${quoted(address)}`, ...protocol], ['ws_connect_failed: rate<1%', 'ws_connecting: p(95)<2000']];
+  }
+  const behavior = ['server: ${targets.service}', `call: ${quoted(address)}`, 'do: [{ talk: 10s }]', `repeat: ${!isArrival}`];
+  const type = scheme === 'h323' ? scheme : 'sip';
+  return [type, behavior, [`${type}_call_failed: rate<1%`, `${type}_call_setup: p(95)<5000`, `${type}_mos: p(5)>3.5`]];
+}

@@ -1,0 +1,86 @@
+// Reads the sections that the rest of a scenario refers to, and that must therefore be read first: data tables and targets.
+
+import type { Problem } from '../base/errors.ts';
+import { targetPatternOf } from '../base/host-port.ts';
+import type { DataTable } from '../plan/scenario-types.ts';
+import { substituteKnown } from '../plan/substitute.ts';
+import { isMapping } from './validate/schema.ts';
+import type { ScenarioFiles } from './endpoint-kind.ts';
+import { readTable } from './data/read-table.ts';
+import { dataSchema, isName, targetSchema } from './schema.ts';
+import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import type { ResolvedVariables } from './variables.ts';
+
+export interface LoadedTables {
+  readonly tables: ReadonlyMap<string, DataTable>;
+  readonly names: readonly string[];
+  readonly findings: readonly ScenarioFinding[];
+  /** Notes on ambiguities in the files and how they were resolved. */
+  readonly notes: readonly Problem[];
+}
+
+export function loadTables(section: unknown, resolved: ResolvedVariables, files: ScenarioFiles): LoadedTables {
+  const tables = new Map<string, DataTable>();
+  const findings: ScenarioFinding[] = notMapping(section, ['data']);
+  const notes: Problem[] = [];
+  const written = isMapping(section) ? section : {};
+  for (const [name, value] of Object.entries(written)) {
+    const path = ['data', name];
+    if (!isName(name))
+      findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+    const parsed = dataSchema.safeParse(value);
+    if (!parsed.success) {
+      findings.push(...findingsOf(parsed.error.issues, dataSchema, value, path));
+      continue;
+    }
+    const file = String(substituteKnown(parsed.data.file, resolved.known));
+    const read = readTable({ ...parsed.data, name, file }, files);
+    if (read.ok) {
+      tables.set(name, read.value.table);
+      notes.push(...read.value.notes.map((note) => ({ ...note, file })));
+      continue;
+    }
+    for (const { code, message, line, hint } of read.problems) {
+      const place = line === undefined ? file : `${file}:${line}`;
+      const text = message.includes(file) ? message : `${place} ${message}`;
+      findings.push({ path: [...path, 'file'], part: 'value', code, message: text, ...(hint === undefined ? {} : { hint }) });
+    }
+  }
+  return { tables, names: Object.keys(written), findings, notes };
+}
+
+/** Checks that each target is a string with a host and a port. `targets` holds the values after substitution. */
+export function checkTargets(
+  section: unknown,
+  targets: Readonly<Record<string, string>>,
+  resolved: ResolvedVariables,
+  findings: ScenarioFinding[],
+): void {
+  findings.push(...notMapping(section, ['targets']));
+  for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
+    const path = ['targets', name];
+    if (!isName(name))
+      findings.push({ path, part: 'key', code: 'QUILT_SCENARIO_NAME', message: 'must be a name: letters, digits, _ and -' });
+    const parsed = targetSchema.safeParse(value);
+    if (!parsed.success) findings.push(...findingsOf(parsed.error.issues, targetSchema, value, path));
+    else if (targetPatternOf(targets[name] ?? '') === null && !resolved.placeholders.has(`targets.${name}`)) {
+      findings.push({
+        path,
+        part: 'value',
+        code: 'QUILT_TARGET',
+        message: portTooLarge(targets[name] ?? '') ?? `${kindOf(targets[name])} does not specify a host and port`,
+        hint: 'e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media on any port of a host',
+      });
+    }
+  }
+}
+
+function portTooLarge(target: string): string | null {
+  const port = /:(\d{5,})(?:[/?#]|$)/.exec(target)?.[1];
+  return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range`;
+}
+
+function notMapping(section: unknown, path: readonly string[]): ScenarioFinding[] {
+  if (section === undefined || section === null || isMapping(section)) return [];
+  return [{ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: `must be a map of names, not ${kindOf(section)}` }];
+}

@@ -1,0 +1,87 @@
+// Scales the load as a whole, from `total:` in a scenario or from --users, --rate and --for. Groups keep their
+// proportions and shapes. Levels and times are scaled before any other validation uses them.
+
+import { isMap, parseDocument } from 'yaml';
+import type { ValidGroup } from '../plan/scenario-types.ts';
+import { curveEndMs, curvePeak } from '../plan/load-profile.ts';
+import type { ScenarioFinding } from '../base/yaml/schema-problems.ts';
+
+export interface LoadTotal {
+  /** Peak number of concurrent endpoints. */
+  readonly endpoints?: number | undefined;
+  /** Peak arrivals per second. */
+  readonly rate?: number | undefined;
+  /** Duration from the start of the first group to the end of the last, in milliseconds. */
+  readonly for?: number | undefined;
+}
+
+type Unit = ValidGroup['load']['unit'];
+
+/**
+ * Divides the total in proportion to the peaks. Whole endpoints use the largest remainder method, and a group that
+ * would get none takes one from the largest.
+ */
+function apportion(peaks: readonly number[], total: number, isWhole: boolean): number[] {
+  const sum = peaks.reduce((all, peak) => all + peak, 0);
+  const exact = peaks.map((peak) => (peak * total) / sum);
+  if (!isWhole) return exact;
+  const whole = exact.map(Math.floor);
+  const left = Math.round(total - whole.reduce((all, count) => all + count, 0));
+  const byRemainder = [...exact.keys()].sort((a, b) => exact[b]! - whole[b]! - (exact[a]! - whole[a]!));
+  for (const at of byRemainder.slice(0, left)) whole[at]! += 1;
+  for (const at of whole.keys()) {
+    const most = Math.max(...whole);
+    if (whole[at] !== 0 || most < 2) continue;
+    whole[whole.indexOf(most)]! -= 1;
+    whole[at] = 1;
+  }
+  return whole;
+}
+
+export function withTotal(groups: readonly ValidGroup[], total: LoadTotal, findings: ScenarioFinding[]): readonly ValidGroup[] {
+  const levels = new Map<ValidGroup, number>();
+  const scale = (key: 'endpoints' | 'rate', unit: Unit): void => {
+    const wanted = total[key];
+    if (wanted === undefined) return;
+    const concerned = groups.filter(({ load }) => load.unit === unit && curvePeak(load.segments) > 0);
+    if (concerned.length === 0) {
+      const message = unit === 'rate' ? 'no group has an arrival rate' : 'all groups have an arrival rate';
+      const hint = unit === 'rate' ? 'set endpoints (--users) instead' : 'set rate (--rate) instead';
+      findings.push({ path: ['total', key], part: 'key', code: 'QUILT_TOTAL', message, hint });
+      return;
+    }
+    const peaks = concerned.map(({ load }) => curvePeak(load.segments));
+    const amounts = apportion(peaks, wanted, unit === 'endpoints');
+    for (const [at, group] of concerned.entries()) levels.set(group, amounts[at]! / peaks[at]!);
+  };
+  scale('endpoints', 'endpoints');
+  scale('rate', 'rate');
+  const endMs = Math.max(0, ...groups.map(({ load }) => curveEndMs(load.segments)));
+  const time = total.for === undefined || endMs === 0 ? 1 : total.for / endMs;
+  return groups.map((group) => {
+    const level = levels.get(group) ?? 1;
+    const segments = group.load.segments.map(({ fromMs, toMs, fromLevel, toLevel }) => ({
+      fromMs: fromMs * time,
+      toMs: toMs * time,
+      fromLevel: fromLevel * level,
+      toLevel: toLevel * level,
+    }));
+    return { ...group, load: { ...group.load, segments } };
+  });
+}
+
+/** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
+export function writeTotal(text: string, { endpoints, rate, for: forMs }: LoadTotal): string {
+  const written = {
+    ...(endpoints === undefined ? {} : { endpoints }),
+    ...(rate === undefined ? {} : { rate }),
+    ...(forMs === undefined ? {} : { for: `${forMs}ms` }),
+  };
+  if (Object.keys(written).length === 0) return text;
+  const document = parseDocument(text);
+  if (document.errors.length > 0 || !isMap(document.contents)) return text;
+  if (!document.has('total') && document.contents.flow !== true) return `${text.replace(/\n*$/, '\n')}total: ${JSON.stringify(written)}\n`;
+  const before = document.get('total');
+  document.set('total', document.createNode({ ...(isMap(before) ? (before.toJSON() as object) : {}), ...written }));
+  return String(document);
+}

@@ -1,0 +1,218 @@
+// Validates a group: its type, its behavior against the type's schema, its load, its meetings and its data. Each group
+// is validated separately, so that one invalid group does not hide the errors of the next. Checks that span groups,
+// such as unique rows and the run's length, are in run.ts.
+
+import type { z } from 'zod';
+import type { Problem } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import type { ValidationEnvironment } from '../../api/endpoint.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { IMPAIRED_TYPES, NETWORK_TAG } from '../../plan/impairment.ts';
+import type { DataTable, MeetingCall, ValidGroup } from '../../plan/scenario-types.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { checkLoad } from './load.ts';
+import type { EndpointKind } from '../endpoint-kind.ts';
+import type { groupSchema } from '../schema.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+
+export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
+
+export type WrittenGroup = z.output<typeof groupSchema>;
+
+export interface GroupCheckContext {
+  readonly kinds: readonly EndpointKind[];
+  /** meetings.count: 0 without meetings, or null if the section is invalid. */
+  readonly meetingCount: number | null;
+  readonly tables: ReadonlyMap<string, DataTable>;
+  /** The names under `data:`, including tables that could not be read. */
+  readonly tableNames: readonly string[];
+  readonly machine: ValidationEnvironment;
+  readonly gracefulStopMs: number;
+  readonly deadlineMs: number | null;
+  readonly tags: Readonly<Record<string, string>>;
+}
+
+/** An endpoint type with its options as parsed by its schema. */
+export interface ParsedBehavior {
+  readonly kind: EndpointKind;
+  readonly options: unknown;
+}
+
+export function kindOfGroup(
+  type: unknown,
+  path: readonly PropertyKey[],
+  kinds: readonly EndpointKind[],
+  findings: ScenarioFinding[],
+): EndpointKind | null {
+  if (typeof type !== 'string') return null;
+  const kind = kinds.find((known) => known.type === type);
+  if (kind !== undefined) return kind;
+  const known = kinds.map((one) => one.type);
+  findings.push({
+    path: [...path, 'type'],
+    part: 'value',
+    code: UNKNOWN_TYPE,
+    message: `unknown endpoint type ${type}`,
+    hint: suggestion(type, known),
+  });
+  return null;
+}
+
+/** Runs the type's own validation. The keys of its findings are placed under `path`, the location of the behavior. */
+export function checkBehavior(
+  { kind, options }: ParsedBehavior,
+  path: readonly PropertyKey[],
+  machine: ValidationEnvironment,
+  findings: ScenarioFinding[],
+): void {
+  addProblems(kind.check?.(options, machine) ?? [], path, findings);
+}
+
+/** Collects the type's warnings about options that are valid but probably unintended. */
+export function collectBehaviorWarnings(
+  { kind, options }: ParsedBehavior,
+  written: unknown,
+  path: readonly PropertyKey[],
+  machine: ValidationEnvironment,
+  warnings: ScenarioFinding[],
+): void {
+  addProblems(kind.warnings?.(options, written, machine) ?? [], path, warnings);
+}
+
+/** Validates the files that a meeting setup or teardown request refers to. */
+export function checkMeetingCall(
+  call: MeetingCall,
+  path: readonly PropertyKey[],
+  machine: ValidationEnvironment,
+  findings: ScenarioFinding[],
+): void {
+  addProblems([...missingFiles(requestFilesOf(call), machine), ...connectionSettingsProblems(call, machine)], path, findings);
+}
+
+function addProblems(problems: readonly Problem[], path: readonly PropertyKey[], findings: ScenarioFinding[]): void {
+  for (const problem of problems) {
+    findings.push({
+      path: [...path, ...stepsOf(problem)],
+      part: 'value',
+      code: problem.code,
+      message: problem.message,
+      ...(problem.hint === undefined ? {} : { hint: problem.hint }),
+    });
+  }
+}
+
+/** Splits a key into path steps: `requests[0].url` becomes requests, 0, url. */
+function stepsOf({ key }: Problem): (string | number)[] {
+  if (key === undefined || key === '') return [];
+  return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
+}
+
+export const metricsOfBehavior = ({ kind, options }: ParsedBehavior): readonly MetricDeclaration[] => [
+  ...kind.metrics,
+  ...(kind.metricsOf?.(options) ?? []),
+];
+
+/** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
+export function checkGroup(
+  name: string,
+  index: number,
+  written: WrittenGroup,
+  behavior: ParsedBehavior | null,
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): ValidGroup | null {
+  const before = findings.length;
+  const path = ['groups', name];
+  const meetings = meetingsOf(written, path, facts, findings);
+  const data = dataOf(written, path, facts, findings);
+  const bySize = written.perMeeting === undefined ? null : written.perMeeting * Math.max(1, facts.meetingCount ?? 1);
+  const stay = written.stay ?? null;
+  const pause = written.pause ?? null;
+  const load = checkLoad(written.load, { bySize, stay, pause, path }, facts.deadlineMs, findings);
+  const gracefulStopMs = written.gracefulStop ?? facts.gracefulStopMs;
+  if (behavior !== null) checkImpaired(written, path, facts, findings);
+  if (load === null || behavior === null || findings.length > before) return null;
+  return {
+    name,
+    index,
+    type: written.type,
+    description: written.description,
+    behavior: behavior.options,
+    perMeeting: written.perMeeting ?? 0,
+    meetings,
+    load,
+    stay,
+    pause,
+    constraints: written.constraints,
+    tags: { ...facts.tags, ...written.tags },
+    ...(written.impairment && { impairment: written.impairment }),
+    data,
+    dataRowFirst: 0,
+    gracefulStopMs,
+    costMillicores: behavior.kind.costMillicores(behavior.options),
+    uplinkBps: behavior.kind.uplinkBps?.(behavior.options) ?? null,
+    connections: behavior.kind.connections?.(behavior.options) ?? null,
+    targets: behavior.kind.targets(behavior.options),
+  };
+}
+
+function meetingsOf(
+  written: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): ValidGroup['meetings'] {
+  const reportError = (key: string, message: string, hint: string): null => {
+    findings.push({ path: [...path, key], part: 'key', code: 'QUILT_MEETINGS', message, hint });
+    return null;
+  };
+  const wanted = written.meetings ?? (written.perMeeting === undefined ? 'none' : 'round-robin');
+  if (facts.meetingCount === 0 && written.perMeeting !== undefined)
+    return reportError('perMeeting', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}, or set load.endpoints');
+  if (facts.meetingCount === 0 && wanted !== 'none')
+    return reportError('meetings', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}');
+  if (wanted === 'fill' && written.perMeeting === undefined) return reportError('meetings', 'fill needs a meeting size', 'add perMeeting:');
+  if (wanted === 'none' && written.perMeeting !== undefined)
+    return reportError('meetings', 'none contradicts perMeeting', 'remove one of them');
+  return wanted === 'none' ? null : wanted;
+}
+
+function checkImpaired(
+  { impairment, type, tags }: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): void {
+  if (impairment === undefined) return;
+  const reportError = (message: string, hint: string): void => {
+    findings.push({ path: [...path, 'impairment'], part: 'key', code: 'QUILT_IMPAIRMENT', message, hint });
+  };
+  if (!IMPAIRED_TYPES.includes(type)) {
+    const hint = ['hls', 'viewer'].includes(type)
+      ? 'set `lines` on its stream to simulate slow links'
+      : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
+    reportError(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
+  }
+  if (NETWORK_TAG in { ...facts.tags, ...tags })
+    reportError(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
+}
+
+function dataOf(
+  written: WrittenGroup,
+  path: readonly PropertyKey[],
+  facts: GroupCheckContext,
+  findings: ScenarioFinding[],
+): DataTable | null {
+  if (written.data === undefined) return null;
+  if (!facts.tableNames.includes(written.data)) {
+    findings.push({
+      path: [...path, 'data'],
+      part: 'value',
+      code: 'QUILT_DATA',
+      message: `there is no data named ${written.data}`,
+      hint: suggestion(written.data, facts.tableNames),
+    });
+  }
+  return facts.tables.get(written.data) ?? null;
+}

@@ -1,0 +1,85 @@
+// Validation across groups: allocates the rows of unique data tables group by group, and checks the run's length
+// against its deadline.
+
+import { formatDuration } from '../../base/duration.ts';
+import { cumulativeTotal, evenPoints, forEachArrival } from '../../plan/arrivals.ts';
+import type { DurationDistribution } from '../../plan/option-schemas.ts';
+import type { ValidGroup } from '../../plan/scenario-types.ts';
+import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+
+/**
+ * Margin beyond the planned end and all grace periods, for slow targets and a lost node. The default deadline must
+ * never cut off a healthy run.
+ */
+const DEADLINE_MARGIN_MS = 120_000;
+
+export interface RunCheckContext {
+  readonly deadlineMs: number | null;
+  readonly setupMsMax: number;
+  readonly gracefulStopMs: number;
+}
+
+export function checkRun(
+  groups: readonly ValidGroup[],
+  facts: RunCheckContext,
+  findings: ScenarioFinding[],
+): { groups: ValidGroup[]; endMs: number; deadlineMs: number } {
+  const endMs = Math.max(
+    0,
+    ...groups.map((group) => curveEndMs(group.load.segments) + (group.load.unit === 'rate' ? longestOf(group.stay) : 0)),
+  );
+  const longest = groups.find((group) => curveEndMs(group.load.segments) > (facts.deadlineMs ?? Number.POSITIVE_INFINITY));
+  if (longest !== undefined) {
+    const lengthMs = curveEndMs(longest.load.segments);
+    const message = `is ${formatDuration(facts.deadlineMs ?? 0)}, but group ${longest.name} runs for ${formatDuration(lengthMs)}`;
+    findings.push({
+      path: ['deadline'],
+      part: 'value',
+      code: 'QUILT_DEADLINE',
+      message,
+      hint: `at least ${formatDuration(lengthMs + facts.setupMsMax)} leaves time for setup`,
+    });
+  }
+  const gracefulStopMs = Math.max(facts.gracefulStopMs, ...groups.map((group) => group.gracefulStopMs));
+  return {
+    groups: withRows(groups, findings),
+    endMs,
+    deadlineMs: facts.deadlineMs ?? facts.setupMsMax + endMs + gracefulStopMs + DEADLINE_MARGIN_MS,
+  };
+}
+
+/** Groups that share a unique table get consecutive ranges of rows. */
+function withRows(groups: readonly ValidGroup[], findings: ScenarioFinding[]): ValidGroup[] {
+  const used = new Map<string, number>();
+  return groups.map((group) => {
+    if (group.data === null || !group.data.unique) return group;
+    const first = used.get(group.data.name) ?? 0;
+    const needed = slotsOf(group);
+    used.set(group.data.name, first + needed);
+    const left = Math.max(0, group.data.rows.length - first);
+    if (needed > left) {
+      const message = `needs ${needed} unique rows, but ${group.data.file} has ${left} left`;
+      const hint = first > 0 ? `earlier groups use ${first}` : 'add rows, lower the load, or remove unique';
+      findings.push({ path: ['groups', group.name, 'data'], part: 'value', code: 'QUILT_DATA_ROWS', message, hint });
+    }
+    return { ...group, dataRowFirst: first };
+  });
+}
+
+/** Returns the number of slots that the group can use. The number of Poisson arrivals is random, so four standard deviations are added. */
+function slotsOf({ load }: ValidGroup): number {
+  if (load.unit === 'endpoints') return wantedSlots(curvePeak(load.segments));
+  const expected = cumulativeTotal(load.segments);
+  if (load.arrivals === 'poisson') return Math.ceil(expected + 4 * Math.sqrt(expected));
+  let count = 0;
+  forEachArrival(load.segments, evenPoints, () => {
+    count += 1;
+  });
+  return count;
+}
+
+function longestOf(stay: DurationDistribution | null): number {
+  if (stay === null) return 0;
+  return stay.distribution === 'fixed' ? stay.ms : stay.maxMs;
+}

@@ -1,0 +1,253 @@
+// Validates thresholds against the metrics that the run will emit: the metric must exist, its kind must support the
+// aggregation, and its tags must be able to match. A threshold that can never be evaluated would pass every run, which
+// is worse than having none.
+
+import type { z } from 'zod';
+import { nearest, suggestion } from '../../base/suggest.ts';
+import { NETWORK_TAG } from '../../plan/impairment.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { explainLimit } from '../../stats/percent-limit.ts';
+import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import {
+  checkExpression,
+  type MetricSelector,
+  parseExpression,
+  parseSelector,
+  type Threshold,
+  trivialThresholdWarning,
+} from '../../stats/threshold-syntax.ts';
+import { checkValue, isMapping, type KeyPath, type ValidationContext } from './schema.ts';
+import { conditionListSchema, thresholdListSchema } from '../schema.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+
+/** The metrics and tags that one group emits, as far as they are known. */
+export interface GroupMetrics {
+  readonly group: string;
+  readonly type: string;
+  readonly metrics: readonly MetricDeclaration[];
+  /** Tags of the group, which every sample carries. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** Values of the tag that the group's `impairment` sets. */
+  readonly networks?: readonly string[];
+  /** All possible values of each tag of the type. A tag that is not listed can have any value. */
+  readonly tagValues: Readonly<Record<string, readonly string[]>>;
+}
+
+export interface ScenarioMetrics {
+  /** Names of all groups, including invalid ones. */
+  readonly groups: readonly string[];
+  readonly groupMetrics: readonly GroupMetrics[];
+  /** True if the type of a group is unknown, so that an unknown metric is not an error. */
+  readonly isIncomplete: boolean;
+  /** Names of all faults, including invalid ones. */
+  readonly faults: readonly string[];
+}
+
+type WrittenList = z.output<typeof thresholdListSchema>;
+
+interface Section {
+  readonly path: KeyPath;
+  /** True if the section is evaluated on the last seconds during the run, rather than on the whole run. */
+  readonly isLive: boolean;
+}
+
+export const checkThresholds = (checking: ValidationContext, written: unknown, facts: ScenarioMetrics): Threshold[] =>
+  checkSection(checking, written, { path: ['thresholds'], isLive: false }, facts);
+
+/** Validates the thresholds of `steady:` or of a fault's `after:`. */
+export const checkConditions = (checking: ValidationContext, written: unknown, path: KeyPath, facts: ScenarioMetrics): Threshold[] =>
+  checkSection(checking, written, { path, isLive: true }, facts);
+
+function checkSection(checking: ValidationContext, written: unknown, section: Section, facts: ScenarioMetrics): Threshold[] {
+  const { path, isLive } = section;
+  if (written === undefined || written === null) return [];
+  if (!isMapping(written)) {
+    checking.findings.push({ path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map: metric{tag:value}: p(95)<200' });
+    return [];
+  }
+  return Object.entries(written).flatMap(([selector, value]) => {
+    const list = checkValue<WrittenList>(checking, isLive ? conditionListSchema : thresholdListSchema, value, [...path, selector]);
+    return list === undefined ? [] : checkList(checking, selector, list, section, facts);
+  });
+}
+
+function checkList(
+  { findings, warnings }: ValidationContext,
+  selectorText: string,
+  written: WrittenList,
+  section: Section,
+  facts: ScenarioMetrics,
+): Threshold[] {
+  const path = [...section.path, selectorText];
+  const selector = parseSelector(selectorText);
+  if (!selector.ok) {
+    for (const { code, message, hint } of selector.problems)
+      findings.push({ path, part: 'key', code, message, ...(hint === undefined ? {} : { hint }) });
+  }
+  const split = selector.ok ? (section.isLive ? selector.value : splitNodeLabels(selector.value, facts)) : null;
+  const declaration = split === null ? null : checkSelector(split, path, facts, findings);
+  const thresholds: Threshold[] = [];
+  const list = Array.isArray(written) ? written : [written];
+  for (const [index, item] of list.entries()) {
+    const own = typeof item === 'string' ? { threshold: item, abortOnFail: false, delayAbortEval: 0 } : item;
+    const itemPath = [...path, ...(Array.isArray(written) ? [index] : []), ...(typeof item === 'string' ? [] : ['threshold'])];
+    const expression = parseExpression(own.threshold, selector.ok ? selector.value.metric : undefined);
+    const wrong = expression.ok
+      ? declaration === null || !selector.ok
+        ? null
+        : checkExpression(declaration, expression.value)
+      : expression.problems[0];
+    if (wrong)
+      findings.push({
+        path: itemPath,
+        part: 'value',
+        code: wrong.code,
+        message: wrong.message,
+        ...(wrong.hint === undefined ? {} : { hint: wrong.hint }),
+      });
+    if (!expression.ok || split === null) continue;
+    const empty = declaration === null || wrong ? null : trivialThresholdWarning(declaration, expression.value);
+    if (empty !== null) {
+      const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
+      warnings.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
+    }
+    const reading = declaration === null || wrong ? null : explainLimit(declaration, expression.value);
+    if (reading !== null)
+      warnings.push({
+        path: itemPath,
+        part: 'value',
+        code: 'QUILT_ODD_VALUE',
+        ...reading,
+        message: `${own.threshold}: ${reading.message}`,
+      });
+    const abortOptions = { abortOnFail: own.abortOnFail, delayAbortEvalMs: own.delayAbortEval };
+    thresholds.push({ ...split, ...expression.value, selectorText, expressionText: own.threshold, ...abortOptions });
+  }
+  if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
+    const message = `${declaration.name} is known only at the end of the run`;
+    const hint = section.isLive ? 'move it under thresholds:' : 'remove abortOnFail';
+    findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
+  }
+  return thresholds;
+}
+
+/**
+ * `vendor` and `region` select nodes by label, unless the metric or a group has a tag with that name. Gauges and the
+ * metrics derived from them are not recorded by label.
+ */
+function splitNodeLabels(selector: MetricSelector, { groupMetrics }: ScenarioMetrics): MetricSelector & Pick<Threshold, 'nodeLabels'> {
+  const { metric, tags } = selector;
+  const [declaration] = metricsNamed(metric, [...BUILTIN_METRICS, ...groupMetrics.flatMap(({ metrics }) => metrics)]);
+  if (declaration === undefined || declaration.kind === 'gauge' || DERIVED_METRICS.has(metric)) return selector;
+  const labels = LOCATION_LABELS.filter(
+    (label) => !declaration.tags?.includes(label) && !groupMetrics.some((group) => label in group.tags),
+  );
+  const { label = [], tag = [] } = Object.groupBy(Object.entries(tags), ([name]) =>
+    labels.some((each) => each === name) ? 'label' : 'tag',
+  );
+  return label.length === 0 ? selector : { metric, tags: Object.fromEntries(tag), nodeLabels: Object.fromEntries(label) };
+}
+
+/** Returns the metric's declaration, or null if it is unknown. That is reported, unless an invalid group might have declared it. */
+function checkSelector(
+  selector: MetricSelector,
+  path: readonly PropertyKey[],
+  facts: ScenarioMetrics,
+  findings: ScenarioFinding[],
+): MetricDeclaration | null {
+  const reportError = (message: string, hint: string): void => {
+    findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
+  };
+  const { metric, tags } = selector;
+  const builtin = BUILTIN_METRICS.find(({ name }) => name === metric);
+  const declared = facts.groupMetrics.flatMap(({ metrics }) => metrics);
+  const named = metricsNamed(metric, declared);
+  const emitters = facts.groupMetrics.filter(({ metrics }) => metrics.some(({ name }) => named.some((each) => each.name === name)));
+  const declaration = builtin ?? named[0];
+  if (declaration === undefined) {
+    const ungrouped = checkUngrouped(selector, facts.faults, reportError);
+    if (ungrouped !== null) return ungrouped;
+    const known = new Set([
+      ...[...declared, ...BUILTIN_METRICS].map(({ name }) => name),
+      ...declared.flatMap(({ name }) => callAliasOf(name) ?? []),
+    ]);
+    const near =
+      nearest(metric, [...known]) ??
+      nearest(
+        metric,
+        [...HOST_METRICS, ...FAULT_METRICS].map(({ name }) => name),
+      );
+    if (!facts.isIncomplete || near !== null)
+      reportError(`nothing in this scenario emits ${metric}`, near === null ? suggestion(metric, [...known]) : `did you mean ${near}?`);
+    return null;
+  }
+  const group = tags.group;
+  if (group !== undefined && !facts.groups.includes(group)) reportError(`there is no group ${group}`, suggestion(group, facts.groups));
+  else if (group !== undefined && builtin === undefined && !facts.isIncomplete && !emitters.some((emitter) => emitter.group === group)) {
+    const type = facts.groupMetrics.find((emitter) => emitter.group === group)?.type ?? 'unknown';
+    reportError(`group ${group} (${type}) does not emit ${metric}`, `emitted by ${emitters.map((emitter) => emitter.group).join(', ')}`);
+  }
+  const tagging = builtin === undefined ? emitters : DERIVED_METRICS.has(metric) ? [] : facts.groupMetrics;
+  checkTags(selector, declaration, tagging, reportError);
+  return declaration;
+}
+
+/**
+ * Validates a host or fault metric, and returns null for any other. Scout labels are not checked, because a scenario
+ * does not know them.
+ */
+function checkUngrouped(
+  { metric, tags }: MetricSelector,
+  faults: readonly string[],
+  reportError: (message: string, hint: string) => void,
+): MetricDeclaration | null {
+  const ofHosts = HOST_METRICS.find(({ name }) => name === metric);
+  if (ofHosts !== undefined) {
+    if (tags.group !== undefined) reportError(`${metric} has no tag group`, "select by a scout's labels: {role:media}, {host:NAME}");
+    return ofHosts;
+  }
+  const ofFaults = FAULT_METRICS.find(({ name }) => name === metric);
+  if (ofFaults === undefined) return null;
+  const { fault, ...others } = tags;
+  for (const tag of Object.keys(others)) reportError(`${metric} has no tag ${tag}`, suggestion(tag, ['fault']));
+  if (fault !== undefined && !faults.includes(fault)) reportError(`there is no fault ${fault}`, suggestion(fault, faults));
+  return ofFaults;
+}
+
+/** Returns null if a group's type is unknown or does not list the tag's values. */
+function valuesOf(tag: string, emitters: readonly GroupMetrics[]): readonly string[] | null {
+  if (emitters.length === 0 || emitters.some(({ tagValues }) => tagValues[tag] === undefined)) return null;
+  return [...new Set(emitters.flatMap(({ tagValues }) => tagValues[tag] ?? []))];
+}
+
+const HTTP_STATUS = /^(0|[1-5](\d\d|xx))$/i;
+
+function checkTags(
+  { metric, tags }: MetricSelector,
+  declaration: MetricDeclaration,
+  emitters: readonly GroupMetrics[],
+  reportError: (message: string, hint: string) => void,
+): void {
+  for (const [tag, value] of Object.entries(tags)) {
+    if (tag === 'group') continue;
+    if (declaration.tags?.includes(tag)) {
+      if (tag === 'status' && metric.startsWith('http_req') && !HTTP_STATUS.test(value))
+        reportError(`${value} is not a valid status`, 'use status:503, status:5xx, or status:0 for no response');
+      const possible = valuesOf(tag, emitters);
+      if (possible !== null && !possible.includes(value))
+        reportError(`no sample can have the ${tag} ${value}`, suggestion(value, possible));
+      continue;
+    }
+    const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));
+    if (tag === NETWORK_TAG && declaration.kind !== 'gauge')
+      for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
+    if (values.has(value)) continue;
+    const known = ['group', ...(declaration.tags ?? []), ...new Set(emitters.flatMap((emitter) => Object.keys(emitter.tags)))];
+    if (values.size === 0) reportError(`${metric} has no tag ${tag}`, suggestion(tag, known));
+    else reportError(`no group has the tag ${tag}:${value}`, suggestion(value, [...values]));
+  }
+}

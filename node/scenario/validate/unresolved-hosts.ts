@@ -1,0 +1,48 @@
+// Creates problems for host names that do not resolve, located where the scenario mentions them. The caller performs
+// the lookups.
+
+import type { Problem } from '../../base/errors.ts';
+import { hostOf, targetPatternOf } from '../../base/host-port.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { keyText } from '../../base/yaml/problems.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
+
+/** `unresolved` maps each host name to the reason. */
+export function unresolvedProblems(
+  scenario: ValidScenario,
+  text: string,
+  file: string,
+  unresolved: ReadonlyMap<string, string>,
+): Problem[] {
+  if (unresolved.size === 0) return [];
+  const source = parseYamlSource(text, file);
+  const named: { path: string[]; url: string }[] = Object.entries(scenario.targets).map(([name, url]) => ({
+    path: ['targets', name],
+    url,
+  }));
+  for (const call of ['provision', 'teardown'] as const) {
+    const url = scenario.meetings?.[call]?.url;
+    if (url !== undefined) named.push({ path: ['meetings', call, 'url'], url });
+  }
+  for (const group of scenario.groups) for (const url of group.targets) named.push({ path: ['groups', group.name, 'behavior'], url });
+  const seen = new Set<string>();
+  return named.flatMap(({ path, url }): Problem[] => {
+    const hostPort = targetPatternOf(url);
+    const host = hostPort === null ? '' : hostOf(hostPort);
+    const reason = unresolved.get(host);
+    if (reason === undefined || seen.has(host)) return [];
+    seen.add(host);
+    const place = source.ok ? source.value.positionOf(path, 'value') : {};
+    const hint = 'check the spelling, or that this machine is on the right network';
+    return [
+      {
+        code: 'QUILT_TARGET_UNRESOLVED',
+        file,
+        ...place,
+        key: keyText(path),
+        message: `the host ${host} does not resolve: ${reason}`,
+        hint,
+      },
+    ];
+  });
+}

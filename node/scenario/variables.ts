@@ -1,0 +1,201 @@
+// Resolves variables and targets. It checks the -e values against the scenario's declarations and performs the first
+// ${...} pass over the whole file. Every reference is checked against the names in scope, so that ${meeting.id} in a
+// group without meetings is reported here and not by a request to /meetings//join during the run.
+
+import { nearest, suggestion } from '../base/suggest.ts';
+import { urlEscape } from '../plan/template-filters.ts';
+import { malformedReference, nameHint, namesIn, type Scalar, substituteKnown } from '../plan/substitute.ts';
+import { AMBIGUOUS_THOUSANDS, BOOLEAN_WORDS, parseLenientNumber } from '../base/yaml/coerce.ts';
+import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../base/yaml/key-aliases.ts';
+import { isName, variableSchema } from './schema.ts';
+import { findingsOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+
+export interface ResolvedVariables {
+  /** Variable values as text, by name. */
+  readonly variables: Record<string, string>;
+  /** The typed values of vars.X and targets.X. */
+  readonly known: Map<string, Scalar>;
+  /** The numeric values, for use in JSON, of number variables that `known` holds as text to keep their spelling (9.90). */
+  readonly jsonNumbers: Map<string, number>;
+  /** Names that have a placeholder value because the real one is missing or invalid. Problems that they cause are suppressed. */
+  readonly placeholders: Set<string>;
+  readonly findings: ScenarioFinding[];
+}
+
+const isMapping = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+/** `given` holds the command-line values. Their errors have the path ['-e NAME'] and no position in the file. */
+export function resolveVariables(
+  section: unknown,
+  given: Readonly<Record<string, string>>,
+  spellingOf: (path: readonly PropertyKey[]) => string | undefined = () => undefined,
+): ResolvedVariables {
+  const resolved: ResolvedVariables = { variables: {}, known: new Map(), jsonNumbers: new Map(), placeholders: new Set(), findings: [] };
+  if (section !== undefined && section !== null && !isMapping(section)) {
+    resolved.findings.push({ path: ['variables'], part: 'value', code: 'QUILT_SCENARIO_TYPE', message: 'must be a map of names' });
+  }
+  const declared = isMapping(section) ? section : {};
+  for (const [name, written] of Object.entries(declared)) {
+    const text = Object.hasOwn(given, name) ? given[name] : undefined;
+    declare(resolved, name, written, { text, spelling: spellingOf(['variables', name]) ?? spellingOf(['variables', name, 'default']) });
+  }
+  for (const name of Object.keys(given)) {
+    if (Object.hasOwn(declared, name)) continue;
+    const hint = Object.keys(declared).length === 0 ? 'the scenario declares no variables' : suggestion(name, Object.keys(declared));
+    resolved.findings.push({
+      path: [`-e ${name}`],
+      part: 'key',
+      code: 'QUILT_VARIABLE_UNDECLARED',
+      message: 'is not a variable of this scenario',
+      hint,
+    });
+  }
+  return resolved;
+}
+
+interface Given {
+  /** The value from the command line. */
+  readonly text: string | undefined;
+  /** The original spelling of a numeric default. */
+  readonly spelling: string | undefined;
+}
+
+function declare(resolved: ResolvedVariables, name: string, written: unknown, { text, spelling }: Given): void {
+  const path = ['variables', name];
+  const reportError = (message: string, hint: string | undefined, at: readonly PropertyKey[] = path): void => {
+    resolved.findings.push({ path: at, part: 'key', code: 'QUILT_VARIABLE', message, ...(hint === undefined ? {} : { hint }) });
+    resolved.placeholders.add(`vars.${name}`);
+  };
+  if (!isName(name)) reportError('must be a name: letters, digits, _ and -', undefined);
+  const parsed = variableSchema.safeParse(written);
+  if (!parsed.success) {
+    resolved.findings.push(...findingsOf(parsed.error.issues, variableSchema, written, path));
+    resolved.placeholders.add(`vars.${name}`);
+  }
+  const options = !parsed.success ? {} : typeof parsed.data === 'object' ? parsed.data : { default: parsed.data };
+  if (typeof options.default === 'string' && options.default.includes('${'))
+    reportError('cannot use a reference in its default', 'combine the values where they are used');
+  const type = options.default === undefined ? (options.type ?? 'string') : typeof options.default;
+  const placeholder: Scalar = type === 'number' ? 1 : type === 'boolean' ? false : 'value';
+  let value: Scalar = options.default ?? placeholder;
+  if (text !== undefined) {
+    const typed = typedScalar(text, type);
+    if (typed === null)
+      reportError(`must be ${type === 'boolean' ? 'true or false' : `a ${type}`}, not '${text}'`, undefined, [`-e ${name}`]);
+    else value = typed;
+  } else if (parsed.success && (options.default === undefined || options.required === true)) {
+    reportError('has no value', `pass -e ${name}=VALUE${options.required === true ? '' : ', or give it a default'}`);
+  }
+  const shown = text ?? spelling;
+  // 0471 is a number where one is expected, and keeps its spelling everywhere else.
+  const isSpelled = typeof value === 'number' && shown !== undefined && shown.trim() !== String(value);
+  resolved.variables[name] = isSpelled ? shown.trim() : String(value);
+  resolved.known.set(`vars.${name}`, isSpelled ? shown.trim() : value);
+  if (isSpelled && isQuantity(shown.trim())) resolved.jsonNumbers.set(`vars.${name}`, Number(shown));
+}
+
+/** False for digits that identify something: a PIN with leading zeros, a phone number, or an ID that a double would round. */
+const isQuantity = (text: string): boolean => Number.isFinite(Number(text)) && !/^[+-]?\d+$/.test(text);
+
+function typedScalar(text: string, type: string): Scalar | null {
+  if (type === 'number') {
+    const isPlain = text.trim() !== '' && Number.isFinite(Number(text)) && !AMBIGUOUS_THOUSANDS.test(text.trim());
+    return isPlain ? Number(text) : (parseLenientNumber(text) ?? null);
+  }
+  if (type === 'boolean') return BOOLEAN_WORDS[text.trim().toLowerCase()] ?? null;
+  return text;
+}
+
+/** Adds targets.X to the known names. Targets may refer to variables. */
+export function resolveTargets(resolved: ResolvedVariables, section: unknown): Record<string, string> {
+  const targets: Record<string, string> = {};
+  if (!isMapping(section)) return targets;
+  for (const [name, url] of Object.entries(section)) {
+    if (typeof url !== 'string') continue;
+    targets[name] = String(substituteKnown(url, resolved.known)).replaceAll('$${', () => '${');
+    resolved.known.set(`targets.${name}`, targets[name]);
+    if (namesIn(url).some((used) => resolved.placeholders.has(used) || !resolved.known.has(used)))
+      resolved.placeholders.add(`targets.${name}`);
+  }
+  return targets;
+}
+
+/** Returns the additional names in scope at a path. A name that ends in a dot is a prefix that matches any name. */
+export type NamesAt = (path: readonly PropertyKey[]) => readonly string[];
+
+export interface SubstitutedTree {
+  readonly value: unknown;
+  /** Keys of the paths whose value came from a reference, to distinguish '7' from 7. */
+  readonly replaced: Set<string>;
+  /** Keys of the paths that contain a placeholder value or an unresolvable reference. */
+  readonly poisoned: Set<string>;
+}
+
+export const pathKey = (path: readonly PropertyKey[]): string => path.map(String).join('\u0000');
+
+/** Whether a key holds free-form JSON: a body or message, the settings of a program, or the value of a JSON check. */
+function holdsJson(mapping: Record<string, unknown>, key: string, path: readonly PropertyKey[]): boolean {
+  // Above this depth, keys are names that the user chose, such as those of groups and targets.
+  if (path.length < 2) return false;
+  return key === 'json' || key === 'settings' || (key === 'equals' && 'json' in mapping);
+}
+
+/** Returns a copy of the tree with the known values substituted, and reports every reference that can never be resolved. */
+export function substituteTree(tree: unknown, resolved: ResolvedVariables, namesAt: NamesAt): SubstitutedTree {
+  const replaced = new Set<string>();
+  const poisoned = new Set<string>();
+  const knownInJson = new Map([...resolved.known, ...resolved.jsonNumbers]);
+  const visit = (value: unknown, path: readonly PropertyKey[], isJson = false): unknown => {
+    if (typeof value === 'string') {
+      if (!value.includes('${')) return value;
+      const isKnown = checkReferences(value, path, resolved, namesAt);
+      if (!isKnown) poisoned.add(pathKey(path));
+      const asJson = isJson ? substituteKnown(value, knownInJson) : undefined;
+      const escapeAt = path.at(-1) === 'url' || path.at(-1) === 'goto' ? urlEscape : undefined;
+      const put = typeof asJson === 'number' ? asJson : substituteKnown(value, resolved.known, escapeAt);
+      if (put !== value) replaced.add(pathKey(path));
+      if (namesIn(value).some((name) => resolved.placeholders.has(name))) poisoned.add(pathKey(path));
+      return typeof put === 'string' ? withPlanPlaceholders(put) : put;
+    }
+    if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
+    if (!isMapping(value)) return value;
+    // fromEntries defines own properties, so a key such as __proto__ stays a key.
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [
+        key,
+        path.length === 0 && key === 'variables' ? item : visit(item, [...path, key], isJson || holdsJson(value, key, path)),
+      ]),
+    );
+  };
+  return { value: visit(tree, []), replaced, poisoned };
+}
+
+function checkReferences(text: string, path: readonly PropertyKey[], resolved: ResolvedVariables, namesAt: NamesAt): boolean {
+  const before = resolved.findings.length;
+  const broken = malformedReference(text);
+  if (broken !== null) {
+    const hint = 'write ${vars.NAME}, or ${vars.NAME | url} or | base64; a literal ${ is written $${';
+    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE', message: `'${broken}' is not a valid reference`, hint });
+  }
+  const local = namesAt(path);
+  for (const name of namesIn(text)) {
+    if (resolved.known.has(name) || local.includes(name) || local.some((family) => family.endsWith('.') && name.startsWith(family)))
+      continue;
+    if (local.some((standard) => OLDER_PLACEHOLDERS.get(standard) === name)) continue;
+    const hint = hintForReference(name, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
+    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not defined here`, hint });
+  }
+  return resolved.findings.length === before;
+}
+
+function hintForReference(name: string, local: readonly string[], known: readonly string[]): string {
+  const namesOf = (family: string): string[] => local.flatMap((word) => (word.startsWith(family) ? [word.slice(family.length)] : []));
+  if (name.startsWith('captured.')) {
+    const near = nearest(name.slice('captured.'.length), namesOf('captured.'));
+    return near === null ? 'no earlier request or message captures it' : `did you mean \${captured.${near}}?`;
+  }
+  if (nearest(name, known) === null && name.startsWith('meeting.') && namesOf('meeting.').length === 0)
+    return '${meeting.NAME} is available only in groups with meetings (perMeeting: or meetings:)';
+  return nameHint(name, known);
+}

@@ -1,0 +1,89 @@
+// The metrics that every run has, regardless of its endpoint types. Some are recorded by the worker or the node, and
+// others are derived from the load and error tables of the windows on demand. Endpoint types declare additional
+// metrics. A metric name has the same kind everywhere.
+
+import type { MetricDeclaration, Series } from '../stats-types.ts';
+
+export const METRIC = {
+  /** Recorded by the worker. */
+  joinDuration: 'ep_join_duration',
+  startLateness: 'ep_start_lateness',
+  checks: 'checks',
+  dataSent: 'data_sent',
+  dataReceived: 'data_received',
+  seriesOverflow: 'stats_series_overflow',
+  errorOverflow: 'stats_error_overflow',
+  outOfRange: 'stats_out_of_range',
+  /** Recorded by the node. */
+  cost: 'cost_usd',
+  costPerHour: 'cost_usd_per_hour',
+  swarmTimeError: 'swarm_time_error',
+  /** Derived from GroupLoad. */
+  active: 'ep_active',
+  planned: 'ep_planned',
+  started: 'ep_started',
+  finished: 'ep_finished',
+  failed: 'ep_failed',
+  /** Derived from ErrorCount, with tags group, side and cause. */
+  errors: 'errors',
+} as const;
+
+/** Identifies the gauges in which workers report the load levels within a second (see results/aggregate/peaks.ts). */
+export const isLoadLevel = (series: Series): series is Series & { readonly data: { readonly kind: 'gauge' } } =>
+  series.data.kind === 'gauge' && (series.metric === METRIC.active || series.metric === METRIC.planned);
+
+/** The error cause for a request that was still pending when its endpoint left (see node/protocols/http/http-session.ts). */
+export const UNANSWERED = 'unanswered';
+
+/**
+ * These metrics have the `group` tag (errors also `side` and `cause`), but no tags from the scenario, because their
+ * source tables have none.
+ */
+export const DERIVED_METRICS: ReadonlySet<string> = new Set([
+  METRIC.active,
+  METRIC.planned,
+  METRIC.started,
+  METRIC.finished,
+  METRIC.failed,
+  METRIC.errors,
+]);
+
+export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
+  { name: METRIC.joinDuration, kind: 'trend', unit: 'ms', help: 'time from the scheduled start of an endpoint until it joined' },
+  { name: METRIC.startLateness, kind: 'trend', unit: 'ms', help: 'delay between the scheduled and the actual start of an endpoint' },
+  { name: METRIC.checks, kind: 'rate', unit: 'percent', help: 'fraction of checks that passed', tags: ['check'] },
+  { name: METRIC.dataSent, kind: 'counter', unit: 'bytes', help: 'application bytes sent' },
+  { name: METRIC.dataReceived, kind: 'counter', unit: 'bytes', help: 'application bytes received' },
+  { name: METRIC.active, kind: 'gauge', unit: 'count', help: 'endpoints active now, over all nodes' },
+  { name: METRIC.planned, kind: 'gauge', unit: 'count', help: 'endpoints that the owned shards plan for now, over all nodes' },
+  { name: METRIC.started, kind: 'counter', unit: 'count', help: 'endpoint sessions started' },
+  { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended as planned' },
+  { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended with an error' },
+  { name: METRIC.errors, kind: 'counter', unit: 'count', help: 'errors of the target and of the generator', tags: ['side', 'cause'] },
+  { name: METRIC.cost, kind: 'gauge', unit: 'usd', help: 'cost of the machines and their traffic so far, estimated from price tables' },
+  { name: METRIC.costPerHour, kind: 'gauge', unit: 'usd', help: 'cost per hour at the current rate' },
+  {
+    name: METRIC.swarmTimeError,
+    kind: 'trend',
+    unit: 'ms',
+    help: "error of the nodes' swarm time, for endpoint types that measure times between nodes",
+  },
+  {
+    name: METRIC.seriesOverflow,
+    kind: 'counter',
+    unit: 'count',
+    help: 'samples recorded under {overflow:true} because a worker had too many series',
+  },
+  {
+    name: METRIC.errorOverflow,
+    kind: 'counter',
+    unit: 'count',
+    help: 'errors counted under the cause "other" because a group had too many causes',
+  },
+  {
+    name: METRIC.outOfRange,
+    kind: 'counter',
+    unit: 'count',
+    help: 'trend values that were negative or not a number, counted as zero',
+  },
+];

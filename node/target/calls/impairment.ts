@@ -1,0 +1,93 @@
+// Applies the settings rtpLossRate, rtpDuplicateRate, rtpReorderRate and rtpDelayMs to all outgoing RTP. The outcome
+// for the nth packet depends only on the seed, n and the rates. Without impairments, packets go directly to the socket.
+
+import { drawAt, RANDOM_STREAMS } from '../random.ts';
+import type { TargetService } from '../service.ts';
+import type { MediaStream } from './media-stream.ts';
+
+export interface ImpairedRtpSender {
+  /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
+  send(stream: MediaStream, bytes: Uint8Array): void;
+  close(): void;
+}
+
+interface Delayed {
+  stream: MediaStream;
+  bytes: Uint8Array;
+  dueMs: number;
+}
+
+/** Maximum number of delayed packets. Further packets are dropped and counted as lost, as in a full queue. */
+const DELAYED_MAX = 200_000;
+
+export function createImpairedRtpSender(service: TargetService): ImpairedRtpSender {
+  const { clock, options } = service;
+  const delayed: Delayed[] = [];
+  let head = 0;
+  let cancelTimer = (): void => {};
+  let isTimerSet = false;
+  let packets = 0;
+
+  function transmit({ pair, remote, owner }: MediaStream, bytes: Uint8Array): void {
+    if (pair === null || remote === null) return;
+    owner.stats.rtp.out += 1;
+    pair.rtp.send(bytes, remote.rtp);
+  }
+
+  function release(): void {
+    isTimerSet = false;
+    const nowMs = clock.nowMs();
+    // Sending up to a millisecond early is more accurate than waiting for the next timer.
+    for (; head < delayed.length && delayed[head]!.dueMs <= nowMs + 1; head += 1) transmit(delayed[head]!.stream, delayed[head]!.bytes);
+    if (head === delayed.length) delayed.length = head = 0;
+    else if (head > 1000) {
+      delayed.splice(0, head);
+      head = 0;
+    }
+    if (delayed.length > 0) setTimer(nowMs);
+  }
+
+  function setTimer(nowMs: number): void {
+    if (isTimerSet) return;
+    isTimerSet = true;
+    cancelTimer = clock.after(Math.max(1, delayed[head]!.dueMs - nowMs), release);
+  }
+
+  function pass(stream: MediaStream, bytes: Uint8Array, delayMs: number): void {
+    if (delayMs === 0 && delayed.length === 0) return transmit(stream, bytes);
+    if (delayed.length - head >= DELAYED_MAX) {
+      stream.owner.stats.injected.rtpLoss += 1;
+      return;
+    }
+    const nowMs = clock.nowMs();
+    delayed.push({ stream, bytes: Uint8Array.from(bytes), dueMs: nowMs + delayMs });
+    setTimer(nowMs);
+  }
+
+  return {
+    send(stream, bytes) {
+      const { rtpLossRate, rtpDuplicateRate, rtpReorderRate, rtpDelayMs } = service.settings;
+      const draw = drawAt(options.seed, RANDOM_STREAMS.rtpFate, packets++);
+      const { injected } = stream.owner.stats;
+      const { held } = stream;
+      stream.held = null;
+      if (draw < rtpLossRate) {
+        injected.rtpLoss += 1;
+      } else if (draw < rtpLossRate + rtpDuplicateRate) {
+        injected.rtpDuplicate += 1;
+        pass(stream, bytes, rtpDelayMs);
+        pass(stream, bytes, rtpDelayMs);
+      } else if (held === null && draw < rtpLossRate + rtpDuplicateRate + rtpReorderRate) {
+        injected.rtpReorder += 1;
+        stream.held = Uint8Array.from(bytes);
+      } else {
+        pass(stream, bytes, rtpDelayMs);
+      }
+      if (held !== null) pass(stream, held, rtpDelayMs);
+    },
+    close() {
+      cancelTimer();
+      delayed.length = 0;
+    },
+  };
+}

@@ -1,0 +1,68 @@
+// The state of one RTP session of a call: remote address, negotiated formats and directions, and reception statistics.
+// The call owns it, and media.ts operates on it.
+
+import { bitsAt, RANDOM_STREAMS } from '../random.ts';
+import type { CallStats } from '../counters.ts';
+import type { PortPair, RemotePair } from './media-ports.ts';
+import { createReception, type Reception } from './reception.ts';
+
+export interface StreamFormat {
+  /** The encoding name as in SDP, in upper case: PCMU, OPUS, TELEPHONE-EVENT. */
+  readonly name: string;
+  readonly clockRateHz: number;
+}
+
+/** The negotiated parameters of one SDP m-line, or of the H.245 channels of one media kind. */
+export interface StreamPlan {
+  readonly kind: 'audio' | 'video' | 'content';
+  /** Formats by payload type, for both directions. The first one is used for sending. */
+  readonly formats: ReadonlyMap<number, StreamFormat>;
+  /** The outgoing formats, if each direction is negotiated separately (H.245). */
+  readonly formatsOut?: ReadonlyMap<number, StreamFormat>;
+  /** Null until the caller announces it. `rtcpPort` is null if RTCP is multiplexed (RFC 5761). */
+  readonly remote: { readonly host: string; readonly port: number; readonly rtcpPort: number | null } | null;
+  readonly sends: boolean;
+  readonly receives: boolean;
+}
+
+/** The call that owns a stream. */
+export interface StreamOwner {
+  readonly meetingId: string;
+  readonly stats: CallStats;
+  readonly onDigit: (digit: string) => void;
+}
+
+export interface MediaStream {
+  readonly owner: StreamOwner;
+  plan: StreamPlan;
+  pair: PortPair<MediaStream> | null;
+  remote: RemotePair | null;
+  /** Whether the stream has joined its meeting. Until then, during PIN entry, its packets are only received. */
+  isJoined: boolean;
+  /** A packet that is held back to be sent after the next one, for reordering. */
+  held: Uint8Array | null;
+  readonly reception: Reception;
+  /** RTP timestamp of the last telephone event, which all packets of the event share (RFC 4733, 2.5.1.2). */
+  eventTimestamp: number;
+  /** The bridge's SSRC, for the tone and for reports. */
+  readonly ssrc: number;
+  /** The tone's start time, next packet number and count of sent packets. Null before the first packet. */
+  tone: { readonly sinceMs: number; next: number; sent: number } | null;
+}
+
+export const formatsOutOf = ({ plan }: MediaStream): ReadonlyMap<number, StreamFormat> => plan.formatsOut ?? plan.formats;
+
+export function createStream(seed: number, index: number, plan: StreamPlan, owner: StreamOwner): MediaStream {
+  return {
+    owner,
+    plan,
+    pair: null,
+    remote: null,
+    isJoined: false,
+    held: null,
+    reception: createReception(),
+    eventTimestamp: -1,
+    ssrc: bitsAt(seed, RANDOM_STREAMS.ssrc, index),
+    tone: null,
+  };
+}

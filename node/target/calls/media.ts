@@ -1,0 +1,184 @@
+// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and then echoed or forwarded.
+// RTCP gets a report in response, so that the caller can measure the round-trip time. Packets from an address that no
+// caller announced are counted as `stranger`.
+
+import type { NetAddress, UdpNetwork } from '../../protocols/media/udp/udp.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import { createImpairedRtpSender } from './impairment.ts';
+import { createMediaPorts, type MediaPorts, type PortPair, type RemotePair } from './media-ports.ts';
+import { createStream, type MediaStream, type StreamOwner, type StreamPlan } from './media-stream.ts';
+import { createMeetingMedia, isSpeaking, leaveMeeting, type MeetingMedia, payloadTypeFor } from './meeting-media.ts';
+import { recordPacket } from './reception.ts';
+import { respondToRtcp } from './rtcp-response.ts';
+import { createTonePlayer } from './tone-player.ts';
+
+export interface MediaHub {
+  /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
+  open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null>;
+  /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
+  change(stream: MediaStream, plan: StreamPlan): boolean;
+  join(stream: MediaStream): void;
+  close(stream: MediaStream): void;
+  /** Also closes the ports. */
+  stop(): void;
+}
+
+const DIGITS = '0123456789*#ABCD';
+const RTP_HEADER_BYTES = 12;
+
+/** Returns the header length including CSRCs and extension (RFC 3550, 5.1 and 5.3.1), or 0 if the packet is truncated. */
+function headerBytesOf(bytes: Uint8Array): number {
+  if (bytes.length < RTP_HEADER_BYTES) return 0;
+  const first = bytes[0]!;
+  let end = RTP_HEADER_BYTES + 4 * (first & 0x0f);
+  if ((first & 0x10) !== 0) end += 4 + 4 * (((bytes[end + 2] ?? 0) << 8) | (bytes[end + 3] ?? 0));
+  return end <= bytes.length ? end : 0;
+}
+
+const uint32At = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
+
+/** These values of the second byte are RTCP packet types, not a marker bit and payload type (RFC 5761, section 4). */
+const isRtcp = (bytes: Uint8Array): boolean => (bytes[1] ?? 0) >= 192 && (bytes[1] ?? 0) <= 223;
+
+/** Returns one digit per event, however many packets carry it (RFC 4733, 2.3). */
+function readDigit(stream: MediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
+  const timestamp = uint32At(bytes, 4);
+  if (bytes.length < headerBytes + 4 || stream.eventTimestamp === timestamp) return undefined;
+  stream.eventTimestamp = timestamp;
+  return DIGITS[bytes[headerBytes]!];
+}
+
+export const createMediaHub = (service: TargetService, network: UdpNetwork, host: string): MediaHub => new Hub(service, network, host);
+
+class Hub implements MediaHub {
+  readonly #service: TargetService;
+  readonly #network: UdpNetwork;
+  readonly #sender: ReturnType<typeof createImpairedRtpSender>;
+  readonly #tones: ReturnType<typeof createTonePlayer>;
+  readonly #ports: MediaPorts<MediaStream>;
+  readonly #meetings = new Map<string, MeetingMedia>();
+  #streams = 0;
+
+  constructor(service: TargetService, network: UdpNetwork, host: string) {
+    this.#service = service;
+    this.#network = network;
+    this.#sender = createImpairedRtpSender(service);
+    this.#tones = createTonePlayer(service, this.#sender);
+    const { sipPortsMax } = service.options;
+    this.#ports = createMediaPorts({ network, host, portsMax: sipPortsMax, onPacket: (...packet) => this.#receive(...packet) });
+  }
+
+  async open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null> {
+    const stream = createStream(this.#service.options.seed, this.#streams++, plan, owner);
+    stream.remote = this.#remoteOf(plan);
+    stream.pair = await this.#ports.allocate(stream, stream.remote);
+    return stream.pair === null ? null : stream;
+  }
+
+  change(stream: MediaStream, plan: StreamPlan): boolean {
+    const to = this.#remoteOf(plan);
+    if (stream.pair === null || to === null || !this.#ports.move(stream.pair, stream, stream.remote, to)) return false;
+    stream.plan = plan;
+    stream.remote = to;
+    return true;
+  }
+
+  join(stream: MediaStream): void {
+    stream.isJoined = true;
+    const meeting = this.#meetings.get(stream.owner.meetingId) ?? createMeetingMedia();
+    this.#meetings.set(stream.owner.meetingId, meeting);
+    meeting.streams.add(stream);
+    this.#tones.add(stream);
+  }
+
+  close(stream: MediaStream): void {
+    this.#tones.remove(stream);
+    const meeting = this.#meetings.get(stream.owner.meetingId);
+    if (meeting !== undefined) {
+      leaveMeeting(meeting, stream);
+      if (meeting.streams.size === 0) this.#meetings.delete(stream.owner.meetingId);
+    }
+    if (stream.pair !== null) this.#ports.release(stream.pair, stream.remote);
+    stream.pair = null;
+  }
+
+  stop(): void {
+    this.#tones.stop();
+    this.#sender.close();
+    this.#ports.close();
+  }
+
+  #receive(pair: PortPair<MediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
+    const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
+    // Ports are shared by SIP and H.323, so all unknown sources are counted under SIP.
+    if (stream === undefined) incrementCount(this.#service.counters.sip.rtp.rejected, 'stranger');
+    else if (isRtcpPort || isRtcp(bytes)) this.#receiveRtcp(stream, isRtcpPort, bytes);
+    else this.#receiveRtp(stream, bytes);
+  }
+
+  #receiveRtp(stream: MediaStream, bytes: Uint8Array): void {
+    const headerBytes = headerBytesOf(bytes);
+    if (headerBytes === 0) return this.#reject(stream, 'truncated');
+    if (bytes[0]! >> 6 !== 2) return this.#reject(stream, 'version');
+    const format = stream.plan.formats.get(bytes[1]! & 0x7f);
+    if (format === undefined) return this.#reject(stream, 'payload-type');
+    if (!stream.plan.receives) return this.#reject(stream, 'on-hold');
+    stream.owner.stats.rtp.in += 1;
+    const nowMs = this.#service.clock.nowMs();
+    const sequence = (bytes[2]! << 8) | bytes[3]!;
+    recordPacket(stream.reception, uint32At(bytes, 8), sequence, uint32At(bytes, 4), nowMs * (format.clockRateHz / 1000));
+    if (format.name === 'TELEPHONE-EVENT') {
+      const digit = readDigit(stream, bytes, headerBytes);
+      if (digit !== undefined) {
+        stream.owner.stats.digits.event += 1;
+        stream.owner.onDigit(digit);
+      }
+    }
+    if (!stream.isJoined) return;
+    const { sipMedia } = this.#service.settings;
+    const isForOthers = stream.plan.kind === 'content' ? sipMedia !== 'none' : sipMedia === 'forward';
+    if (isForOthers) this.#forward(stream, bytes, nowMs);
+    else if (sipMedia === 'echo') this.#pass(stream, stream, bytes);
+  }
+
+  #forward(stream: MediaStream, bytes: Uint8Array, nowMs: number): void {
+    const meeting = this.#meetings.get(stream.owner.meetingId);
+    if (meeting === undefined || !isSpeaking(meeting, stream, nowMs)) return;
+    for (const receiver of meeting.streams) {
+      if (receiver !== stream && receiver.plan.kind === stream.plan.kind) this.#pass(stream, receiver, bytes);
+    }
+  }
+
+  #pass(sender: MediaStream, receiver: MediaStream, bytes: Uint8Array): void {
+    if (!receiver.plan.sends) return;
+    const second = bytes[1]!;
+    const payloadType = payloadTypeFor(receiver, sender, second & 0x7f);
+    if (payloadType === undefined) return;
+    bytes[1] = (second & 0x80) | payloadType;
+    this.#sender.send(receiver, bytes);
+    bytes[1] = second;
+  }
+
+  #receiveRtcp(stream: MediaStream, isRtcpPort: boolean, bytes: Uint8Array): void {
+    const { pair, remote } = stream;
+    if (pair === null || remote === null || isRtcpPort !== (remote.rtcp !== null)) return this.#reject(stream, 'rtcp-port');
+    const answer = respondToRtcp(stream, bytes, this.#service.clock.nowMs());
+    if (answer === null) return this.#reject(stream, 'rtcp');
+    stream.owner.stats.rtp.rtcpIn += 1;
+    if (answer.length === 0) return;
+    stream.owner.stats.rtp.rtcpOut += 1;
+    (isRtcpPort ? pair.rtcp : pair.rtp).send(answer, remote.rtcp ?? remote.rtp);
+  }
+
+  #remoteOf({ remote }: StreamPlan): RemotePair | null {
+    if (remote === null) return null;
+    const { host: to, port, rtcpPort } = remote;
+    return { rtp: this.#network.address(to, port), rtcp: rtcpPort === null ? null : this.#network.address(to, rtcpPort) };
+  }
+
+  #reject(stream: MediaStream, kind: string): void {
+    incrementCount(stream.owner.stats.rtp.rejected, kind);
+  }
+}

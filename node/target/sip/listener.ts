@@ -1,0 +1,168 @@
+// The SIP listener: UDP and TCP on one port number (RFC 3261, 18.2.1). It parses bytes into messages; malformed input
+// is counted by kind and gets an error response where one is required. It limits the number of connections, their
+// unsent data, and how long they may pause within a message. The messages are interpreted in agent.ts.
+
+import { createServer, type Server, type Socket } from 'node:net';
+import type { NetAddress, UdpNetwork, UdpSocket } from '../../protocols/media/udp/udp.ts';
+import { createSipFramer } from '../../protocols/sip/codec/framing.ts';
+import type { SipMessage, SipParseFailure } from '../../protocols/sip/codec/message.ts';
+import { parseSip } from '../../protocols/sip/codec/parse.ts';
+import { writeResponse } from '../../protocols/sip/codec/write.ts';
+import { createLocalHosts } from '../calls/local-host.ts';
+import { incrementCount } from '../counters.ts';
+import type { TargetService } from '../service.ts';
+import type { BridgeFlow, BridgeFlows } from './flow.ts';
+
+export interface TargetSipListener extends BridgeFlows {
+  readonly port: number;
+  close(): void;
+}
+
+export interface TargetSipListenerInit {
+  readonly service: TargetService;
+  readonly network: UdpNetwork;
+  /** IP literal to listen on. */
+  readonly host: string;
+  readonly onMessage: (message: SipMessage, from: BridgeFlow) => void;
+}
+
+/** Holds a burst of about 5,000 messages while the process is busy. */
+const BUFFER_BYTES = 4_194_304;
+const UNSENT_BYTES_MAX = 1_048_576;
+/**
+ * A connection that is silent this long within a message is closed as half-open. RFC 3261 sets no limit, so its usual
+ * timeout of 64 * T1 is used.
+ */
+const HALF_MESSAGE_MS = 32_000;
+const BIND_ATTEMPTS = 20;
+
+function refuseMalformed(service: TargetService, failure: SipParseFailure, from: BridgeFlow): void {
+  incrementCount(service.counters.sip.malformed, failure.kind);
+  const { responseStatus, partial, detail } = failure;
+  // An ACK gets no response, and a response to a request without From or Call-ID could not be matched.
+  if (responseStatus === null || partial === null || partial.method === 'ACK') return;
+  const reason = `${failure.kind} ${detail}`.replace(/[^\x20-\x7e]/g, ' ').slice(0, 80);
+  from.send(writeResponse(partial, { status: responseStatus, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
+}
+
+/** Serves one TCP connection, with its flow and its framer. */
+function serve({ service, onMessage }: TargetSipListenerInit, socket: Socket, port: number): void {
+  const { remoteAddress, remotePort, localAddress } = socket;
+  if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
+  const plain = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, '');
+  const flow: BridgeFlow = {
+    transport: 'TCP',
+    host: plain(remoteAddress),
+    port: remotePort,
+    localHost: plain(localAddress),
+    localPort: port,
+    send(bytes) {
+      if (socket.destroyed || !socket.writable) return false;
+      socket.write(bytes);
+      if (socket.writableLength > UNSENT_BYTES_MAX) socket.destroy();
+      return !socket.destroyed;
+    },
+  };
+  const framer = createSipFramer({
+    onMessage: (message) => onMessage(message, flow),
+    onFailure(failure, isDead) {
+      refuseMalformed(service, failure, flow);
+      if (isDead) socket.end();
+    },
+    onPing: () => socket.write('\r\n'),
+  });
+  socket.setNoDelay(true);
+  socket.setTimeout(HALF_MESSAGE_MS, () => {
+    if (framer.pendingBytes() > 0) socket.destroy();
+  });
+  socket.on('data', (bytes: Buffer) => framer.push(bytes));
+  // A peer can reset at any time. The `close` event that follows is sufficient.
+  socket.on('error', () => {});
+  socket.on('close', () => {
+    if (framer.pendingBytes() > 0) incrementCount(service.counters.sip.malformed, 'cut-off');
+  });
+}
+
+function createUdpFlows(socket: () => UdpSocket, localHostFor: (peer: string) => string): (peer: NetAddress) => BridgeFlow {
+  const flows = new WeakMap<NetAddress, BridgeFlow>();
+  return (peer) => {
+    const known = flows.get(peer);
+    if (known !== undefined) return known;
+    const { host, port } = peer;
+    const flow: BridgeFlow = {
+      transport: 'UDP',
+      host,
+      port,
+      localHost: localHostFor(host),
+      localPort: socket().local.port,
+      send(bytes) {
+        socket().send(bytes, peer);
+        return true;
+      },
+    };
+    flows.set(peer, flow);
+    return flow;
+  };
+}
+
+function listenTcp(init: TargetSipListenerInit, port: number, sockets: Set<Socket>): Promise<Server> {
+  const { host, service } = init;
+  const server = createServer((socket) => {
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    serve(init, socket, (server.address() as { port: number }).port);
+  });
+  server.maxConnections = service.options.connectionsMax;
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
+    server.listen({ host, port }, () => resolve(server));
+  });
+}
+
+/** Rejects with the system error if the port is in use. */
+export async function openTargetSipListener(init: TargetSipListenerInit): Promise<TargetSipListener> {
+  const { service, network, host, onMessage } = init;
+  const { sipPort } = service.options;
+  const sockets = new Set<Socket>();
+  let udp: UdpSocket | undefined;
+  const flowOf = createUdpFlows(() => udp!, createLocalHosts(host));
+
+  function onPacket(bytes: Uint8Array, peer: NetAddress): void {
+    // Ignore keep-alives: CRLFs (RFC 5626), or the four zero bytes that some phones send.
+    if (bytes.length <= 4) return;
+    const parsed = parseSip(bytes);
+    if (parsed.ok) onMessage(parsed.message, flowOf(peer));
+    else refuseMalformed(service, parsed.failure, flowOf(peer));
+  }
+
+  async function bind(): Promise<Server> {
+    for (let attempt = 1; ; attempt += 1) {
+      const server = await listenTcp(init, sipPort, sockets);
+      const { port } = server.address() as { port: number };
+      try {
+        udp = await network.open({ host, port, receiveBufferBytes: BUFFER_BYTES, sendBufferBytes: BUFFER_BYTES, onPacket });
+        return server;
+      } catch (error) {
+        server.close();
+        if (sipPort !== 0 || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE' || attempt === BIND_ATTEMPTS) throw error;
+      }
+    }
+  }
+
+  const server = await bind();
+  return {
+    port: (server.address() as { port: number }).port,
+    udpTo(toHost, toPort) {
+      try {
+        return flowOf(network.address(toHost, toPort));
+      } catch {
+        return null;
+      }
+    },
+    close() {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+      udp?.close();
+    },
+  };
+}

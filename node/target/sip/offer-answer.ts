@@ -1,0 +1,124 @@
+// SDP offer/answer (RFC 3264) for the bridge. It accepts one audio line (PCMU, PCMA, Opus, telephone-event) and one
+// video line (H.264, VP8) over plain RTP, rejects all other lines, and makes an offer if the caller sends none. It is
+// independent of the generator's negotiation, so that a shared misreading of the RFC is less likely. Ports are
+// allocated in media.ts.
+
+import { isIP } from 'node:net';
+import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '../../protocols/media/sdp/sdp.ts';
+import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
+
+/** One m-line of our answer: the plan for its stream, or null if it is rejected. */
+export interface BridgeMediaLine {
+  readonly plan: StreamPlan | null;
+  /** Our media description, without the port and host. */
+  readonly media: MediaDescription;
+}
+
+const CODECS: Readonly<Record<'audio' | 'video', readonly string[]>> = {
+  audio: ['PCMU/8000', 'PCMA/8000', 'OPUS/48000'],
+  video: ['H264/90000', 'VP8/90000'],
+};
+const EVENTS = 'TELEPHONE-EVENT';
+const PROTOCOLS = ['RTP/AVP', 'RTP/AVPF'];
+const MIRRORED: Readonly<Record<Direction, Direction>> = {
+  sendrecv: 'sendrecv',
+  sendonly: 'recvonly',
+  recvonly: 'sendonly',
+  inactive: 'inactive',
+};
+
+const keyOf = ({ name, clockRateHz }: SdpCodec): string => `${name.toUpperCase()}/${clockRateHz}`;
+const isServed = (kind: string): kind is 'audio' | 'video' => kind === 'audio' || kind === 'video';
+const isUnspecified = (host: string): boolean => host === '0.0.0.0' || host === '::';
+
+function formatsOf(codec: SdpCodec, eventPayloadType: number | undefined): Map<number, StreamFormat> {
+  const { clockRateHz } = codec;
+  const formats = new Map([[codec.payloadType, { name: codec.name.toUpperCase(), clockRateHz }]]);
+  if (eventPayloadType !== undefined) formats.set(eventPayloadType, { name: EVENTS, clockRateHz });
+  return formats;
+}
+
+function rejectedLine(media: MediaDescription): BridgeMediaLine {
+  const { kind, protocol, formats, mid } = media;
+  const nothing = { codecs: [], dtmf: [], ptimeMs: null, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
+  return { plan: null, media: { kind, protocol, formats, mid, port: 0, host: '', direction: 'inactive', ...nothing } };
+}
+
+/**
+ * Combines the peer's line with our codec choice. `before` is the stream's previous plan, whose address is kept for an
+ * RFC 2543 hold (c=0.0.0.0).
+ */
+function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
+  const direction = MIRRORED[remote.direction];
+  const isOldHold = isUnspecified(remote.host);
+  const events = remote.dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz);
+  const rtcpPort = remote.isMuxed ? null : (remote.rtcp?.port ?? Math.min(remote.port + 1, 65_535));
+  return {
+    kind,
+    formats: formatsOf(codec, events?.payloadType),
+    remote: isOldHold && before !== null ? before.remote : { host: remote.host, port: remote.port, rtcpPort },
+    sends: direction.includes('send') && !isOldHold,
+    receives: direction.includes('recv'),
+  };
+}
+
+/**
+ * Answers an offer line by line. `before` holds the plans of the existing streams in a re-INVITE. If all lines are
+ * rejected, the caller responds with 488.
+ */
+export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
+  const taken = new Set<string>();
+  return offer.media.map((remote, index) => {
+    const { kind } = remote;
+    const isTaken = remote.port === 0 || taken.has(kind) || !PROTOCOLS.includes(remote.protocol.toUpperCase()) || isIP(remote.host) === 0;
+    const codec = isTaken || !isServed(kind) ? undefined : remote.codecs.find((each) => CODECS[kind].includes(keyOf(each)));
+    if (codec === undefined || !isServed(kind)) return rejectedLine(remote);
+    taken.add(kind);
+    const plan = negotiate(kind, remote, codec, before[index] ?? null);
+    const dtmf = remote.dtmf.filter(({ clockRateHz }) => clockRateHz === codec.clockRateHz).slice(0, 1);
+    const direction: Direction = plan.sends ? (plan.receives ? 'sendrecv' : 'sendonly') : plan.receives ? 'recvonly' : 'inactive';
+    const formats = [...plan.formats.keys()].join(' ');
+    return { plan, media: { ...remote, formats, codecs: [codec], dtmf, direction, ssrc: null, cname: null, crypto: [], rtcp: null } };
+  });
+}
+
+/** Returns our offer for an INVITE without a body. */
+export function bridgeOfferLine(): BridgeMediaLine {
+  const codecs: SdpCodec[] = [
+    { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
+    { payloadType: 8, name: 'PCMA', clockRateHz: 8000 },
+  ];
+  const dtmf = [{ payloadType: 101, clockRateHz: 8000 }];
+  const nothing = { mid: null, ptimeMs: 20, ssrc: null, cname: null, crypto: [], rtcp: null, isMuxed: false };
+  const media: MediaDescription = {
+    ...nothing,
+    kind: 'audio',
+    port: 0,
+    host: '',
+    protocol: 'RTP/AVP',
+    formats: '0 8 101',
+    direction: 'sendrecv',
+    codecs,
+    dtmf,
+  };
+  const plan: StreamPlan = { kind: 'audio', formats: formatsOf(codecs[0]!, 101), remote: null, sends: true, receives: true };
+  return { plan, media };
+}
+
+/** Applies the answer to one line of our offer. Returns null if the line was declined. `before` is the stream's previous plan. */
+export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescription, before: StreamPlan | null): StreamPlan | null {
+  const { kind } = remote;
+  if (kind !== offered.kind || !isServed(kind) || remote.port === 0 || isIP(remote.host) === 0) return null;
+  const codec = remote.codecs.find((each) => offered.codecs.some((own) => keyOf(own) === keyOf(each)));
+  return codec === undefined ? null : negotiate(kind, remote, codec, before);
+}
+
+/** Builds our session description from lines that have their ports. The caller increments the version. */
+export function sessionDescriptionOf(
+  lines: readonly MediaDescription[],
+  host: string,
+  sessionId: number,
+  version: number,
+): SessionDescription {
+  return { originUser: '-', sessionId: String(sessionId), sessionVersion: String(version), host, media: lines };
+}

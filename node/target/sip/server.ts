@@ -1,0 +1,36 @@
+// Starts and stops the SIP side of the target: its listener and its bridge. On stop, every call gets a BYE, and the
+// responses have drainMsMax to arrive.
+
+import type { CallComponents, CallServer } from '../dial-in.ts';
+import { drain } from '../clock.ts';
+import { receiveMessage } from './agent.ts';
+import { createSipBridge } from './bridge.ts';
+import { hangUp } from './call.ts';
+import { openTargetSipListener, type TargetSipListenerInit } from './listener.ts';
+import { sweepRegistrar } from './registrar.ts';
+
+const SWEEP_MS = 1_000;
+
+/** Rejects with the system error if the port cannot be bound. */
+export async function startSip({ service, network, media, host }: CallComponents): Promise<CallServer> {
+  const { clock, options } = service;
+  const onMessage: TargetSipListenerInit['onMessage'] = (message, from) => receiveMessage(bridge, message, from);
+  const listener = await openTargetSipListener({ service, network, host, onMessage });
+  service.ports.sip = listener.port;
+  const bridge = createSipBridge({ service, flows: listener, media });
+  const stopSweeping = clock.every(SWEEP_MS, () => {
+    bridge.transactions.sweep();
+    sweepRegistrar(bridge.registrar, clock.nowMs());
+  });
+
+  async function stop(): Promise<void> {
+    bridge.isStopping = true;
+    for (const call of bridge.calls.values()) hangUp(bridge, call, 'stopped', true);
+    await drain(clock, options.drainMsMax, () => bridge.transactions.pendingRequests() === 0);
+    stopSweeping();
+    bridge.transactions.stop();
+    listener.close();
+  }
+
+  return { stop };
+}

@@ -1,0 +1,71 @@
+// Session timers on the called side (RFC 4028, sections 7 and 9). They are honored if the caller requests them, but
+// never requested. The caller chooses the refresher, and is the default. As the refresher, the target sends UPDATE at
+// half the interval; if a refresh does not arrive, the call ends.
+
+import { parseSessionExpires, tokenList } from '../../protocols/sip/codec/headers.ts';
+import { headerOf, type SipHeader, type SipMessage, type SipRequest } from '../../protocols/sip/codec/message.ts';
+import type { SipBridge } from './bridge.ts';
+import { clearTimer, hangUp, type SipBridgeCall, sendInDialog, setTimer } from './call.ts';
+
+/** The minimum session interval (RFC 4028, section 5). */
+export const MIN_SE_S = 90;
+
+export interface SessionTimer {
+  readonly seconds: number;
+  /** As in the response header, where the caller is the UAC. */
+  readonly refresher: 'uac' | 'uas';
+  readonly headers: readonly SipHeader[];
+}
+
+/** Returns the timer that a request asks for, null for none, or 422 if the interval is too short. An unparsable header counts as none. */
+export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
+  const value = headerOf(request, 'session-expires');
+  const requested = value === undefined ? null : parseSessionExpires(value);
+  if (requested === null) return null;
+  const isSupported = tokenList(request, 'supported').has('timer') || tokenList(request, 'require').has('timer');
+  if (requested.seconds < MIN_SE_S && isSupported) return 422;
+  const seconds = Math.max(requested.seconds, MIN_SE_S);
+  const refresher = isSupported ? (requested.refresher ?? 'uac') : 'uas';
+  const header = { name: 'session-expires', value: `${seconds};refresher=${refresher}` };
+  return { seconds, refresher, headers: refresher === 'uac' ? [header, { name: 'require', value: 'timer' }] : [header] };
+}
+
+/** Section 10: the side that is not refreshing ends the session shortly before it expires. */
+function expireLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
+  const waitMs = (seconds - Math.min(32, seconds / 3)) * 1000;
+  setTimer(
+    call,
+    'session',
+    bridge.service.clock.after(waitMs, () => hangUp(bridge, call, 'expired')),
+  );
+}
+
+function refresh(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
+  const headers = [
+    { name: 'session-expires', value: `${seconds};refresher=uac` },
+    { name: 'supported', value: 'timer' },
+  ];
+  sendInDialog(bridge, call, 'UPDATE', headers, (response) => {
+    if (call.state !== 'answered') return;
+    if (response === null || response.status >= 300) hangUp(bridge, call, 'expired');
+    else refreshLater(bridge, call, secondsOf(response, seconds));
+  });
+}
+
+const secondsOf = (response: SipMessage, requested: number): number =>
+  Math.max(MIN_SE_S, parseSessionExpires(headerOf(response, 'session-expires') ?? '')?.seconds ?? requested);
+
+function refreshLater(bridge: SipBridge, call: SipBridgeCall, seconds: number): void {
+  setTimer(
+    call,
+    'session',
+    bridge.service.clock.after(seconds * 500, () => refresh(bridge, call, seconds)),
+  );
+}
+
+/** Restarts the timer after a 2xx to INVITE or UPDATE. Null disables it. */
+export function startSessionTimer(bridge: SipBridge, call: SipBridgeCall, timer: SessionTimer | null): void {
+  if (timer === null) clearTimer(call, 'session');
+  else if (timer.refresher === 'uac') expireLater(bridge, call, timer.seconds);
+  else refreshLater(bridge, call, timer.seconds);
+}

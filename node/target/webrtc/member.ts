@@ -1,0 +1,162 @@
+// One participant of an SFU room: a WebSocket and a peer connection that end together. Only the server makes offers,
+// one at a time, with two m-lines for what the member publishes and two for each slot on which it receives another
+// member. A vacated slot is reused with new SSRCs, and media flows on it once the offer that announces them has been
+// answered.
+
+import type { WebSocket } from 'ws';
+import { parseJson } from '../../base/json-path.ts';
+import type { WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
+import { RTC_MEDIA_KINDS } from '../../protocols/webrtc/negotiation.ts';
+import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import { type RtcDescription, readRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
+import type { TargetService } from '../service.ts';
+import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, ServerPeerConnection } from './connection.ts';
+import { type MediaLine, negotiateLine, offerLine } from './media-sections.ts';
+import type { OutboundStream } from './outbound.ts';
+
+export interface SfuClient {
+  readonly socket: WebSocket;
+  readonly address: string;
+  readonly name: string;
+  /** Maximum number of other members that it receives. */
+  readonly others: number;
+}
+
+export interface MemberRoom {
+  /** Members whose media is available, in order of arrival. */
+  readonly publishers: ReadonlySet<SfuMember>;
+  entered(member: SfuMember): void;
+  left(member: SfuMember): void;
+}
+
+interface SubscriptionSlot {
+  readonly publisher: SfuMember;
+  readonly streams: readonly OutboundStream[];
+}
+
+const CLOSE_CODES: Readonly<Record<string, number>> = { left: 1000, stopped: 1001 };
+
+export function rejectSocket(socket: WebSocket, reason: string): void {
+  socket.send(JSON.stringify({ type: 'error', reason }));
+  socket.close(1008);
+}
+
+export class SfuMember implements PeerConnectionOwner {
+  readonly name: string;
+  readonly connection: ServerPeerConnection;
+  readonly #service: TargetService;
+  readonly #client: SfuClient;
+  readonly #room: MemberRoom;
+  readonly #slots: (SubscriptionSlot | null)[] = [];
+  #link: WebrtcLink | null = null;
+  #answer: RtcDescription | null = null;
+  /** Set while an offer is awaiting its answer. */
+  #stopWaiting: (() => void) | null = null;
+
+  constructor(service: TargetService, links: WebrtcLinks, room: MemberRoom, client: SfuClient) {
+    this.name = client.name;
+    this.connection = new ServerPeerConnection(service, links, this);
+    this.#service = service;
+    this.#client = client;
+    this.#room = room;
+  }
+
+  async open(): Promise<void> {
+    const { socket, address } = this.#client;
+    socket.on('close', () => this.connection.close('left'));
+    socket.on('message', (data) => {
+      const error = this.#takeAnswer(String(data));
+      if (error === null) return;
+      rejectSocket(socket, error);
+      this.connection.close('refused');
+    });
+    this.#link = await this.connection.open(address, null);
+    this.update();
+  }
+
+  notify(message: object): void {
+    const { socket } = this.#client;
+    if (socket.bufferedAmount > this.#service.options.bufferedBytesMax) socket.terminate();
+    else socket.send(JSON.stringify(message));
+  }
+
+  /** Forwards the negotiated streams, and sends a new offer if the slots have changed. */
+  update(): void {
+    if (this.#link === null || this.#stopWaiting !== null) return;
+    if (this.connection.isSecured) this.#forwardStreams();
+    if (!this.#reassignSlots() && this.#answer !== null) return;
+    const { options, clock } = this.#service;
+    const own = RTC_MEDIA_KINDS.map((kind) => offerLine(kind, kind, 'in', options.webrtcCodec));
+    const slots = this.#slots.flatMap((slot, index) =>
+      RTC_MEDIA_KINDS.map((kind) => slot?.streams.find(({ line }) => line.kind === kind)?.line ?? this.#slotLine(index, kind, null)),
+    );
+    this.#stopWaiting = clock.after(NEGOTIATION_TIMEOUT_MS, () => this.connection.close('no-answer'));
+    this.notify({ type: 'offer', sdp: this.connection.describe({ ...this.#link.local, setup: 'actpass' }, [...own, ...slots]) });
+  }
+
+  secured(): void {
+    this.#room.entered(this);
+  }
+
+  closed(why: string): void {
+    this.#stopWaiting?.();
+    this.#stopWaiting = null;
+    this.#link = null;
+    this.#client.socket.close(CLOSE_CODES[why] ?? 1008, why);
+    this.#room.left(this);
+  }
+
+  #slotLine(index: number, kind: RtcMediaKind, stream: string | null): MediaLine {
+    return { ...offerLine(kind, `${kind}${index}`, 'out', this.#service.options.webrtcCodec), sends: stream !== null, stream };
+  }
+
+  #reassignSlots(): boolean {
+    const { publishers } = this.#room;
+    const waiting = [...publishers].filter((each) => each !== this && !this.#slots.some((slot) => slot?.publisher === each));
+    let hasChanged = false;
+    for (let index = 0; index < this.#client.others; index++) {
+      const slot = this.#slots[index];
+      if (slot ? publishers.has(slot.publisher) : waiting.length === 0) continue;
+      for (const stream of slot?.streams ?? []) this.connection.stopSending(stream);
+      const publisher = waiting.shift();
+      this.#slots[index] = publisher === undefined ? null : this.#fillSlot(index, publisher);
+      hasChanged = true;
+    }
+    return hasChanged;
+  }
+
+  #fillSlot(index: number, publisher: SfuMember): SubscriptionSlot {
+    const token = publisher.name.replace(/[^\w-]/g, '-').slice(-58);
+    return {
+      publisher,
+      streams: publisher.connection.inbound.map(({ line }) => this.connection.send(this.#slotLine(index, line.kind, token))),
+    };
+  }
+
+  #forwardStreams(): void {
+    const taken = new Set(this.#answer?.sections.filter(({ receives }) => receives).map(({ mid }) => mid));
+    for (const { publisher, streams } of this.#slots.filter((slot) => slot !== null))
+      for (const stream of streams) stream.follow(taken.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
+  }
+
+  /** Returns an error message, or null. The first answer determines what the member publishes. */
+  #takeAnswer(text: string): string | null {
+    const { type, sdp } = Object(parseJson(text)) as Record<string, unknown>;
+    if (type !== 'answer' || typeof sdp !== 'string') return 'expected {"type":"answer","sdp":"..."}';
+    if (this.#stopWaiting === null) return 'received an answer without a pending offer';
+    const answer = readRtcDescription(sdp);
+    if ('cause' in answer) return `invalid answer: ${answer.detail}`;
+    if (this.#answer === null) {
+      for (const section of answer.sections) {
+        const line = negotiateLine(section, 'in', this.#service.options.webrtcCodec);
+        if (line !== null && !(line.kind in this.connection.feeds)) this.connection.receive(line);
+      }
+      this.connection.setRemote(answer);
+    }
+    this.#answer = answer;
+    this.#stopWaiting();
+    this.#stopWaiting = null;
+    this.update();
+    return null;
+  }
+}

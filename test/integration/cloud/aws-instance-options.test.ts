@@ -1,0 +1,198 @@
+// Tests the operator's options for EC2 instances: key pair, instance profile, launch template, tags and subnets. They
+// are included in every launch request, and missing resources are reported before anything is provisioned.
+
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
+import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
+import { type AwsLaunchSettings, readLaunchSettings } from '../../../bootstrap/clouds/aws/launch-settings.ts';
+import { KEY_ID } from '../../support/clouds/ec2.ts';
+import { minimalEc2Client } from '../../support/clouds/ec2-client.ts';
+import { componentsOf, type Ec2Harness, LAB_REGION, LAB_TYPE, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
+
+let lab: Ec2Harness;
+beforeEach(async () => {
+  lab = await openEc2Harness('small');
+});
+afterEach(() => lab.close());
+
+const never = new AbortController().signal;
+const order: CloudLaunchRequest = {
+  runId: 'run1',
+  orderId: 'aws-0',
+  expiresWallMs: 1_900_000_000_000,
+  region: LAB_REGION,
+  zones: [],
+  image: null,
+  count: 2,
+  machineTypes: [LAB_TYPE],
+  userData: '#cloud-config\n',
+  markets: ['on-demand'],
+  address: 'ephemeral',
+  meshPort: 4001,
+  wallMsMax: 600_000,
+};
+
+const openWith = (extras: AwsLaunchSettings, subnetIds: readonly string[] = []) =>
+  createAwsCloud({
+    ...componentsOf(lab.fake),
+    sendTo: (region) => minimalEc2Client({ url: lab.fake.url, region, keyId: KEY_ID }),
+    extras,
+    subnetIds,
+  });
+const environment = (values: Readonly<Record<string, string>>) => (name: string) => values[name];
+
+it('applies the options to every instance and lists them in the plan', async () => {
+  const values = { QUILT_AWS_KEY_NAME: 'mine', QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence', QUILT_AWS_LAUNCH_TEMPLATE: 'ours:3' };
+  const extras = readLaunchSettings(environment(values));
+  if ('code' in extras) throw new Error(extras.message);
+  const cloud = openWith(extras);
+  expect(await cloud.validate(order)).toEqual([]);
+  expect(cloud.plan(order).notes).toEqual(
+    expect.arrayContaining(['key pair mine', 'instance profile quilt-evidence', 'launch template ours, version 3']),
+  );
+  const { instances, errors } = await cloud.launch(order, never);
+  expect(errors).toEqual([]);
+  expect(instances.length).toBe(2);
+  for (const { request } of lab.account.alive())
+    expect(request).toMatchObject({
+      KeyName: 'mine',
+      IamInstanceProfile: { Name: 'quilt-evidence' },
+      LaunchTemplate: { LaunchTemplateName: 'ours', Version: '3' },
+    });
+});
+
+it('applies custom tags to all resources and allows SSH from the given addresses', async () => {
+  const cloud = openWith({
+    tags: [
+      { Key: 'CostCenter', Value: '42' },
+      { Key: 'Name', Value: 'load' },
+    ],
+    sshFrom: ['203.0.113.7/32'],
+  });
+  const reserved = { ...order, address: 'reserved' as const };
+  expect(await cloud.validate(reserved)).toEqual([]);
+  expect((await cloud.launch(reserved, never)).errors).toEqual([]);
+  const { addresses, groups } = lab.account;
+  const things = [...lab.account.alive(), ...addresses.values(), ...groups.values()];
+  expect(things.map(({ tags }) => `${tags.get('CostCenter')} ${tags.get('Name')} ${tags.get('quilt-run')}`)).toEqual(
+    things.map(() => '42 load run1'),
+  );
+  const kinds = (lab.account.alive()[0]?.request.TagSpecification ?? []) as readonly { ResourceType: string; Tag: unknown }[];
+  expect(JSON.stringify(kinds.find(({ ResourceType }) => ResourceType === 'volume'))).toContain('CostCenter');
+  expect([...groups.values()][0]?.permissions).toContain('tcp/22-22 203.0.113.7/32');
+});
+
+it.each([
+  [{ KeyName: 'yours' }, 'QUILT_AWS_KEY_NAME'],
+  [{ LaunchTemplate: { LaunchTemplateName: 'theirs', Version: '$Default' } }, 'QUILT_AWS_LAUNCH_TEMPLATE'],
+  [{ IamInstanceProfile: { Name: 'their-role' } }, 'QUILT_AWS_INSTANCE_PROFILE'],
+])('reports a missing resource before anything is provisioned: %j', async (extras, name) => {
+  const [refusal] = await openWith(extras).validate(order);
+  expect(refusal).toMatchObject({ cause: expect.stringMatching(/^(not-found|invalid)$/), hint: expect.stringContaining(name) });
+  expect(lab.account.alive()).toEqual([]);
+});
+
+it.each([
+  [{}, {}],
+  [
+    { QUILT_AWS_LAUNCH_TEMPLATE: 'lt-0123456789abcdef0' },
+    { LaunchTemplate: { LaunchTemplateId: 'lt-0123456789abcdef0', Version: '$Default' } },
+  ],
+  [{ QUILT_AWS_LAUNCH_TEMPLATE: 'a b' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_LAUNCH_TEMPLATE' }],
+  [{ QUILT_AWS_INSTANCE_PROFILE: 'evidence' }, { IamInstanceProfile: { Name: 'evidence' } }],
+  [
+    { QUILT_AWS_INSTANCE_PROFILE: 'arn:aws:iam::123456789012:instance-profile/load/evidence' },
+    { IamInstanceProfile: { Arn: 'arn:aws:iam::123456789012:instance-profile/load/evidence' } },
+  ],
+  // EC2 accepts only the ARN of an instance profile, not that of a role.
+  [
+    { QUILT_AWS_INSTANCE_PROFILE: 'arn:aws:iam::123456789012:role/evidence' },
+    { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_INSTANCE_PROFILE' },
+  ],
+  [
+    { QUILT_AWS_TAGS: 'CostCenter=42, Owner=load team,Empty=' },
+    {
+      tags: [
+        { Key: 'CostCenter', Value: '42' },
+        { Key: 'Owner', Value: 'load team' },
+        { Key: 'Empty', Value: '' },
+      ],
+    },
+  ],
+  ...['CostCenter', 'quilt-run=r1', 'a=1,a=2', 'aws:x=1', '=1'].map(
+    (text) =>
+      [{ QUILT_AWS_TAGS: text }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_TAGS' }] as [Record<string, string>, object],
+  ),
+  [{ QUILT_AWS_SSH_FROM: '203.0.113.7, 2001:db8::/32' }, { sshFrom: ['203.0.113.7/32', '2001:db8::/32'] }],
+  [{ QUILT_AWS_SSH_FROM: 'everywhere' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
+  [{ QUILT_AWS_SSH_FROM: '203.0.113.0/33' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
+  [{ QUILT_AWS_KEY_NAME: '\n' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_KEY_NAME' }],
+])('parses the options from %j', (values, expected) => {
+  const extras = readLaunchSettings(environment(values));
+  if ('code' in extras) expect(extras).toMatchObject(expected);
+  else expect(extras).toEqual(expected);
+});
+
+describe('the IAM role for S3 uploads', () => {
+  it.each<[string, AwsLaunchSettings, boolean]>([
+    ['is missing without an instance profile or launch template', { KeyName: 'mine' }, false],
+    ['is taken from the instance profile', { IamInstanceProfile: { Name: 'quilt-evidence' } }, true],
+    ['is missing if the launch template has none', { LaunchTemplate: { LaunchTemplateName: 'ours', Version: '$Default' } }, false],
+    ['is taken from the launch template', { LaunchTemplate: { LaunchTemplateName: 'with-role', Version: '2' } }, true],
+  ])('%s', async (_title, extras, hasRole) => {
+    const problems = await openWith(extras).checkRole?.(LAB_REGION);
+    const missing = { code: 'QUILT_AWS_ROLE', hint: expect.stringContaining('QUILT_AWS_INSTANCE_PROFILE=') };
+    expect(problems).toEqual(hasRole ? [] : [expect.objectContaining(missing)]);
+  });
+
+  it('is assumed to exist if the user may not read the launch template', async () => {
+    lab.fake.denied.add('ec2:DescribeLaunchTemplateVersions');
+    expect(await openWith({ LaunchTemplate: { LaunchTemplateName: 'ours', Version: '1' } }).checkRole?.(LAB_REGION)).toEqual([]);
+  });
+});
+
+describe('an account without a default VPC', () => {
+  const [ONE, TWO, OTHER] = ['subnet-0000000a', 'subnet-0000000b', 'subnet-0000000c'] as [string, string, string];
+  beforeEach(() => {
+    lab.account.hasDefaultVpc = false;
+    lab.account.subnets.set(ONE, { vpc: 'vpc-2', zone: `${LAB_REGION}a` });
+    lab.account.subnets.set(TWO, { vpc: 'vpc-2', zone: `${LAB_REGION}b` });
+    lab.account.subnets.set(OTHER, { vpc: 'vpc-3', zone: `${LAB_REGION}c` });
+  });
+
+  it('is reported with a hint before anything is provisioned', async () => {
+    const hint = expect.stringContaining('QUILT_AWS_SUBNET=subnet-');
+    expect(await openWith({}).validate(order)).toMatchObject([{ cause: 'invalid', hint }]);
+    const broken = (await openWith({}).check(LAB_REGION)).filter(({ isOk }) => !isOk);
+    expect(broken).toMatchObject([{ name: 'network', remedy: hint }]);
+  });
+
+  it('launches in the configured subnets, with a security group in their VPC', async () => {
+    const cloud = openWith({}, [ONE, TWO]);
+    expect(await cloud.validate(order)).toEqual([]);
+    expect((await cloud.check(LAB_REGION)).filter(({ isOk }) => !isOk)).toEqual([]);
+    lab.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
+    // Two launch requests of one run create its security group concurrently.
+    const launched = await Promise.all([cloud.launch(order, never), cloud.launch({ ...order, orderId: 'aws-1' }, never)]);
+    expect(launched.flatMap(({ errors }) => errors)).toEqual([]);
+    expect(lab.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
+    expect([...lab.account.groups.values()].map(({ vpc }) => vpc)).toEqual(['vpc-2']);
+    for (const { instances } of launched) await cloud.terminate({ region: LAB_REGION, runId: 'run1' }, instances.map(({ id }) => id)); // biome-ignore format: one line
+    expect(lab.account.leftovers()).toEqual([]);
+  });
+
+  it.each<[string, readonly string[], Partial<CloudLaunchRequest>, string]>([
+    ['in another region', ['subnet-0000000f'], {}, `aws ${LAB_REGION} has none of subnet-0000000f`],
+    ['in different VPCs', [ONE, OTHER], {}, 'different VPCs: vpc-2, vpc-3'],
+    ['outside the requested zones', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
+  ])('rejects subnets %s', async (_title, subnetIds, changes, message) => {
+    expect(await openWith({}, subnetIds).validate({ ...order, ...changes })).toMatchObject([{ message: expect.stringContaining(message) }]);
+  });
+
+  it('reads the subnets from the environment', () => {
+    expect(subnetIdsFrom(environment({}))).toEqual([]);
+    expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: `${ONE}, ${TWO},${ONE}` }))).toEqual([ONE, TWO]);
+    expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: 'default' }))).toMatchObject({ code: 'QUILT_AWS_ORDER' });
+  });
+});

@@ -1,0 +1,394 @@
+// Tests the console page in a real browser against a simulated swarm: CSP compliance, keyboard and phone use, escaping
+// of untrusted text, reconnection, bundle size, and the requests that control or start a run.
+
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import type { Page } from 'playwright-core';
+import { describe, expect, it } from 'vitest';
+import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
+import { demoScenarioText } from '../../support/console-demo/catapult.ts';
+import { createDemoFeed } from '../../support/console-demo/feed.ts';
+import type { DemoServer, DemoServerInit } from '../../support/console-demo/server.ts';
+import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
+import { needs } from '../../support/prerequisites.ts';
+
+const need = needs('chromium');
+const WEIGHT_BYTES_MAX = 300_000;
+const HOSTILE = '<img src=x onerror=document.title=1>\u001b[31m\u202eevil';
+
+let kit: PageHarness;
+
+async function open(
+  init: DemoServerInit,
+  hash: string,
+  viewport: { width: number; height: number } = DESKTOP,
+): Promise<{ demo: DemoServer; page: Page }> {
+  const { demo, page } = await kit.open(init, { viewport });
+  await page.goto(`${demo.url}/${hash}`);
+  return { demo, page };
+}
+
+describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), () => {
+  usePageHarness((made) => (kit = made));
+
+  it('shows the run: phase and clock, groups, charts, nodes, thresholds, shards, events', async () => {
+    const { page } = await open({}, '#/live');
+    await page.getByRole('timer').waitFor();
+    expect(await page.locator('.overview .chip').first().textContent()).toBe('running');
+    for (const title of ['Groups', 'Thresholds', 'Shards (36)', 'By location', 'Events', 'Nodes (12)'])
+      expect(await page.getByRole('heading', { name: title, exact: true }).count(), title).toBe(1);
+    await expect.poll(() => page.locator('.chart canvas').count()).toBeGreaterThanOrEqual(8);
+    const summary = page.locator('.chart', { hasText: 'Endpoints' }).first().locator('summary');
+    await summary.click();
+    await expect.poll(() => page.locator('.chart table').first().locator('tbody tr').count()).toBeGreaterThan(5);
+  });
+
+  it('leads with the target and the key metrics, live and after the end, and charts throughput first', async () => {
+    const { page, demo } = await open({}, '#/live');
+    const labels = async (): Promise<string[]> => (await page.locator('.key-metrics dt').allTextContents()).slice(0, 3);
+    await expect.poll(labels).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
+    expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
+    await expect.poll(() => page.locator('.chart h3').first().textContent()).toContain('Requests per second');
+    demo.finish();
+    await page.locator('.report').waitFor();
+    expect(await labels()).toEqual(['Requests per second', 'p95 latency', 'Failure rate']);
+    expect(await page.locator('.target').textContent()).toBe('Target meet.example.com:443');
+  });
+
+  it('shows a loading message until a stored report has arrived, and downloads it as HTML', async () => {
+    const { page, demo } = await kit.open();
+    const held = Promise.withResolvers<void>();
+    await page.route('**/api/v1/runs/a/summary', (route) => held.promise.then(() => route.continue()));
+    await page.route('**/api/v1/runs/a/report.html', (route) => route.fulfill({ contentType: 'text/html', body: '<h1>a</h1>' }));
+    await page.goto(`${demo.url}/#/runs/a`);
+    await page.getByText('Loading the report…').waitFor();
+    held.resolve();
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('button', { name: 'Download HTML report' }).click(),
+    ]);
+    expect(download.suggestedFilename()).toMatch(/^report-\w+\.html$/);
+    expect(readFileSync(await download.path(), 'utf8')).toBe('<h1>a</h1>');
+    expect(await page.locator('.loading').count()).toBe(0);
+  });
+
+  it('defaults to the number of nodes that `run` would start', async () => {
+    const { page } = await open({}, '#/catapult');
+    await expect.poll(() => page.getByLabel('Nodes').inputValue(), { timeout: 30_000 }).toBe('4');
+  });
+
+  it('shows the request table first, live and in the report, and omits it without requests', async () => {
+    const { page, demo } = await open({}, '#/live');
+    const table = page.getByRole('table', { name: 'Requests' });
+    const rows = (): Promise<string[]> => table.getByRole('row').allTextContents();
+    await table.waitFor();
+    expect(await rows()).toEqual([
+      'RequestPer secondFailedp95',
+      expect.stringMatching(/^list meetings http[\d.]+.*%.*ms$/),
+      'log in http0––',
+    ]);
+    expect(await page.getByRole('table').first().locator('caption').textContent()).toBe('Requests');
+    demo.finish();
+    await page.getByText('The run is over').waitFor();
+    expect(await rows()).toEqual([
+      'RequestPer secondFailedp95Countp50p99Max',
+      expect.stringMatching(/^list meetings http, viewers6,50015,600 \(0\.40 %\).*3,900,000.*2\.10 s$/),
+      'log in http5000 (0 %)–300,000–––',
+    ]);
+    await page.getByText('holds 3 more names').waitFor();
+    const { requests: _, ...without } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
+    demo.send({ type: 'report', isOneMachine: false, summary: { ...without, run: { ...without.run, runId: 'another' } } });
+    await expect.poll(() => table.count()).toBe(0);
+  });
+
+  it('shows annotations with a legend and a table, and heat maps of one group or all groups', async () => {
+    const { page } = await open({ hours: 0.1 }, '#/live');
+    await page.getByRole('list', { name: 'Chart annotations' }).getByText('Loss').waitFor();
+    const names = await page.getByRole('list', { name: 'Chart annotations' }).getByRole('listitem').allTextContents();
+    expect(names).toEqual(['Election', 'Loss', 'Move', 'Fault', 'Threshold', 'Scale', 'Leave']);
+    await page.getByText('Table of annotations').click();
+    const loss = page.locator('.marks').getByRole('row', { name: /^Loss/ });
+    await loss.waitFor();
+    expect((await loss.getByRole('cell').allTextContents()).slice(0, 3)).toEqual(['02:52', '03:04', '12.1 s']);
+    const group = page.locator('.charts .choice select').first();
+    await group.selectOption('panels');
+    await page.getByText('panels; stronger color = more samples').waitFor();
+    await group.selectOption('*');
+    await page.getByText('all groups; stronger color = more samples').waitFor();
+    await page.getByText('moved in the last minute').waitFor();
+  });
+
+  it('supports the keyboard for tabs, charts and table sorting', async () => {
+    const { page } = await open({}, '#/live');
+    await page.getByRole('timer').waitFor();
+    await page.getByRole('tab', { name: 'Scoreboard' }).focus();
+    await page.keyboard.press('ArrowRight');
+    await page.getByRole('heading', { name: 'Scenarios' }).waitFor();
+    await page.keyboard.press('End');
+    await page.getByRole('heading', { name: 'Runs', exact: true }).waitFor();
+    expect(await page.evaluate('document.activeElement.id')).toBe('tab-runs');
+    await page.keyboard.press('Home');
+    await page.locator('.plot').first().waitFor();
+    await page.locator('.plot').first().focus();
+    await page.keyboard.press('+');
+    await page.keyboard.press('ArrowLeft');
+    await page.getByRole('button', { name: /^Follow \(/ }).waitFor();
+    await page.keyboard.press('End');
+    await page.getByRole('button', { name: 'Following' }).waitFor();
+    await page.getByRole('button', { name: 'CPU' }).focus();
+    await page.keyboard.press('Enter');
+    expect(await page.locator('.nodes th[aria-sort=descending]').textContent()).toContain('CPU');
+  });
+
+  it.each([
+    ['#/live', '.events li'],
+    ['#/catapult', '.curve svg'],
+    ['#/runs', 'tbody tr'],
+    ['#/runs/2026-11-27T08-00-00-rush-hour', '#run-files'],
+    ['#/runs/a/b', '.compared'],
+  ])('fits a phone: %s', async (hash, last) => {
+    const { page } = await open({ hostile: 'x'.repeat(300) }, hash, { width: 360, height: 740 });
+    await page.locator(last).first().waitFor();
+    expect(await horizontalOverflow(page)).toBe(0);
+  });
+
+  it('renders untrusted names and messages as plain text', async () => {
+    const { page } = await open({ hostile: HOSTILE }, '#/live');
+    await page.getByRole('timer').waitFor();
+    await page.locator('.events li').first().waitFor();
+    for (const hash of ['#/runs', '#/runs/2026-11-27T08-00-00-rush-hour', '#/runs/a/b', '#/live']) {
+      await page.evaluate(`location.hash = '${hash}'`);
+      await page.getByText('onerror').first().waitFor();
+      expect(await page.locator('#app img').count()).toBe(0);
+      const text = await page.locator('#app').textContent();
+      expect(text).toContain('<img src=x');
+      expect(text).toContain('␛[31m⟨202e⟩evil');
+    }
+    expect(await page.title()).toContain('quilt-swarm');
+  });
+
+  it('reports a lost connection immediately, keeps its data and reconnects automatically', async () => {
+    const { page, demo } = await open({}, '#/live');
+    await page.getByRole('timer').waitFor();
+    await page.evaluate('window.isSame = true');
+    demo.cut();
+    await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
+    expect(await page.getByRole('timer').count()).toBe(1);
+    demo.accept();
+    await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+    const before = await page.getByRole('timer').textContent();
+    await expect.poll(() => page.getByRole('timer').textContent(), { timeout: 10_000 }).not.toBe(before);
+    expect(await page.evaluate('window.isSame')).toBe(true);
+  });
+
+  it('confirms a stop, sends the command, and shows the command line and then the report', async () => {
+    const { page, demo } = await open({}, '#/live');
+    await page.getByRole('button', { name: '+10 %' }).click();
+    await page.getByText("quilt-swarm scale '*' 1.1").waitFor();
+    await page.getByRole('button', { name: 'Drain and stop…' }).click();
+    await page.getByRole('dialog').getByText('quilt-swarm stop').waitFor();
+    const runId = '7f3a7';
+    expect(demo.orders).toEqual([{ order: 'scale', group: '*', factor: 1.1, runId }]);
+    await page.getByRole('button', { name: 'Drain and stop', exact: true }).click();
+    await page.getByText('The run is over').waitFor();
+    expect(demo.orders.at(-1)).toEqual({ order: 'stop', mode: 'drain', runId });
+    demo.cut();
+    await page.getByText('The run is over').click();
+    await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+  });
+
+  it('confirms a fault injection, rejects invalid labels, and heals without confirmation', async () => {
+    const { demo, page } = await open({}, '#/live');
+    const button = (name: string) => page.getByRole('button', { name, exact: true });
+    await button('Break dependency').click();
+    await button('Inject').click();
+    await expect.poll(() => demo.orders.length).toBe(1);
+    await button('Break…').click();
+    await page.getByLabel('Fault type').selectOption('dependency');
+    await page.getByLabel('Host labels').fill('media');
+    await expect.poll(() => button('Inject').isDisabled()).toBe(true);
+    await page.getByLabel('Host labels').fill('role=media, zone=b');
+    await button('Inject').click();
+    await expect.poll(() => demo.orders.length).toBe(2);
+    await button('Heal all').click();
+    await expect
+      .poll(() => demo.orders)
+      .toEqual([
+        { runId: '7f3a7', order: 'break', fault: 'dependency' },
+        { runId: '7f3a7', order: 'break', fault: 'dependency', options: 'zookeeper', for: '30s', where: { role: 'media', zone: 'b' } },
+        { runId: '7f3a7', order: 'heal' },
+      ]);
+  });
+
+  it('reloads the run list when a run ends, and shows the charts of each run', async () => {
+    const { page, demo } = await open({}, '#/runs');
+    await page
+      .getByRole('link', { name: /rush-hour/ })
+      .first()
+      .waitFor();
+    const [asked] = await Promise.all([page.waitForRequest(`${demo.url}/api/v1/runs`), demo.finish()]);
+    expect(asked.method()).toBe('GET');
+    await page
+      .getByRole('link', { name: /rush-hour/ })
+      .first()
+      .click();
+    await page.locator('.report .chart canvas').first().waitFor();
+    const chart = page.locator('.chart', { hasText: 'Endpoints' }).first();
+    await chart.locator('summary').click();
+    // The live run has lasted three minutes; the stored run lasted ten.
+    await expect.poll(() => chart.locator('tbody').textContent()).toMatch(/9:\d\d/);
+    await page.getByRole('tab', { name: 'Scoreboard' }).click();
+    await chart.locator('summary').click();
+    await expect.poll(() => chart.locator('tbody').textContent()).toMatch(/2:\d\d/);
+    expect(await chart.locator('tbody').textContent()).not.toMatch(/9:\d\d/);
+  });
+
+  it('shows when an unreachable swarm last responded, whether its run has ended, and where the report is', async () => {
+    const { page, demo } = await open({ mode: 'watch' }, '#/live');
+    await page.getByRole('timer').waitFor();
+    const heardWallMs = 1_700_000_000_000;
+    const then = await page.evaluate<string>(`new Date(${heardWallMs}).toLocaleTimeString()`);
+    const away = { type: 'away', message: 'nobody answers', heardWallMs, isForming: false } as const;
+    demo.send({ ...away, isOver: false });
+    await page
+      .getByRole('alert')
+      .filter({ hasText: `has not responded since ${then}` })
+      .getByText('nobody answers')
+      .waitFor();
+    expect(await page.getByRole('region', { name: 'Run controls' }).count(), 'the swarm may become reachable again').toBe(1);
+    demo.send({ ...away, isOver: true });
+    await page
+      .getByRole('alert')
+      .filter({ hasText: 'exited before the report could be fetched' })
+      .getByText('quilt-swarm report FOLDER')
+      .waitFor();
+    expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
+    demo.finish();
+    demo.send({ ...away, isOver: true });
+    await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${then}`).waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+    demo.cut();
+    await page.getByRole('region', { name: 'End of the run' }).getByText('The node that served this page has exited').waitFor();
+    await page.getByRole('status').filter({ hasText: 'run over' }).waitFor();
+    expect(await page.getByRole('alert').count(), 'nothing is wrong').toBe(0);
+  });
+
+  it('hides Catapult and the run controls in a read-only session', async () => {
+    const { page } = await open({ mode: 'watch', canSteer: false }, '#/live');
+    await page.getByText('read-only access').waitFor();
+    await page.getByRole('timer').waitFor();
+    expect(await page.getByRole('tab').allTextContents()).toEqual(['Scoreboard']);
+    expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
+    expect(await page.getByRole('button', { name: /^(Break|Heal)/ }).count()).toBe(0);
+    await page.getByText('This link is read-only').waitFor();
+  });
+
+  it('saves an edited scenario before it starts the run, then shows the run', async () => {
+    const { page, demo } = await open({}, '#/catapult/spike.yaml');
+    await page.getByRole('heading', { name: 'Plan' }).waitFor();
+    await page.getByLabel('callers').fill('7');
+    await page.getByLabel('Nodes').fill('3');
+    await page.locator('.cm-content').click();
+    await page.keyboard.type(' ');
+    await page.getByText('changed').waitFor();
+    const [save, start] = await Promise.all([
+      page.waitForRequest((request) => request.method() === 'PUT'),
+      page.waitForRequest((request) => request.method() === 'POST' && request.url() === `${demo.url}/api/v1/runs`),
+      page.getByRole('button', { name: 'Start the run' }).click(),
+    ]);
+    expect(save.postDataJSON()).toMatchObject({ path: 'spike.yaml', version: scenarioEtag(demoScenarioText('spike.yaml')) });
+    expect(start.postDataJSON()).toEqual({
+      path: 'spike.yaml',
+      version: scenarioEtag(save.postDataJSON().text),
+      variables: { callers: '7' },
+      nodes: 3,
+    });
+    await page.getByRole('timer').waitFor();
+  });
+
+  it('detects a concurrent edit and offers to reload or overwrite', async () => {
+    const { page } = await open({}, '#/catapult/spike.yaml');
+    await page.getByRole('heading', { name: 'Plan' }).waitFor();
+    let theirs = '"theirs"';
+    const refused = { code: 'QUILT_CONSOLE_CHANGED', message: 'spike.yaml has changed since it was read here', hint: 'look again' };
+    await page.route('**/api/v1/scenario?*', (route) =>
+      route.fulfill({ body: 'name: theirs\n', contentType: 'text/plain', headers: { etag: theirs } }),
+    );
+    const isKnown = ({ version = theirs }: { version?: string }): boolean => version === theirs;
+    for (const path of ['scenario', 'runs'])
+      await page.route(`**/api/v1/${path}`, (route) =>
+        route.request().method() === 'GET' || isKnown(route.request().postDataJSON() as { version?: string })
+          ? route.fulfill({ json: { command: 'done' }, headers: { etag: theirs } })
+          : route.fulfill({ status: 409, json: refused }),
+      );
+    await page.getByRole('button', { name: 'Start the run' }).click();
+    await page.getByRole('alert').getByText('spike.yaml has changed').waitFor();
+    await page.getByRole('button', { name: 'Reload' }).click();
+    await page.locator('.cm-content').getByText('theirs').waitFor();
+    expect(await page.getByRole('alert').count()).toBe(0);
+    theirs = '"newer"';
+    await page.locator('.cm-content').click();
+    await page.keyboard.type('#');
+    await page.getByRole('button', { name: 'Save', exact: true }).click();
+    await page.getByRole('button', { name: 'Overwrite' }).click();
+    await page.getByText('Saved to').waitFor();
+    expect(kit.takeErrors(), 'one for each rejected request').toHaveLength(2);
+  });
+
+  it('gives the line numbers an opaque background for horizontal scrolling', async () => {
+    const { page } = await open({}, '#/catapult');
+    const behind = page.locator('.cm-gutters').evaluate((gutters) => getComputedStyle(gutters).backgroundColor);
+    expect(await behind).toMatch(/^rgb\(/);
+  });
+
+  it('shows failed thresholds and hints for a finished run, and no values for nodes without measurements', async () => {
+    const { page, demo } = await open({}, '#/live');
+    await page.getByRole('timer').waitFor();
+    const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
+    const [first, second] = summary.thresholds;
+    if (first === undefined || second === undefined) throw new Error('the demo has two thresholds');
+    const cause = { side: 'target', group: 'callers', cause: 'connect-refused', count: 9, example: 'ECONNREFUSED 127.0.0.1:1' } as const;
+    const { requests: _, ...rest } = summary;
+    demo.send({
+      type: 'report',
+      isOneMachine: true,
+      summary: {
+        ...rest,
+        thresholds: [{ ...first, state: 'no-samples', observed: null }, second],
+        verdict: { ...summary.verdict, reasons: [{ code: 'threshold-failed', message: '2 of 2 thresholds not met', level: 'fail' }] },
+        load: { ...summary.load, total: { ...summary.load.total, started: 9, failed: 9 } },
+        errors: { targetTotal: 9, generatorTotal: 0, causes: [cause] },
+        nodes: summary.nodes.map((node) => ({ ...node, name: `n ${node.name}`, windows: 0, memoryMbMax: 0 })),
+      },
+    });
+    await page.getByText('2 of 2 not met').waitFor();
+    await page.getByText('start the service, or correct its address or port').waitFor();
+    expect(await page.getByRole('row', { name: /^n / }).first().textContent()).not.toMatch(/0 B|cores/);
+  });
+
+  it('plans the edited scenario, marks problems at their line, and completes keys from the schema', async () => {
+    const { page } = await open({}, '#/catapult');
+    await page.getByRole('heading', { name: 'Plan' }).waitFor();
+    const content = page.locator('.cm-content');
+    await content.click();
+    await page.keyboard.press('Control+Home');
+    await page.keyboard.type('broken: 1\n');
+    await page.getByRole('list', { name: 'Scenario problems' }).getByText('line 1').waitFor();
+    await page.locator('.cm-lintRange-error').waitFor();
+    expect(await page.getByRole('button', { name: 'Start the run' }).isDisabled()).toBe(true);
+    await page.keyboard.type('thre');
+    await page.locator('.cm-tooltip-autocomplete').getByText('thresholds').waitFor();
+  });
+
+  it('stays within the size limit and bundles the editor separately', () => {
+    const files = readdirSync(kit.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+    const weights = new Map(files.map(({ name, parentPath }) => [name, gzipSync(readFileSync(join(parentPath, name))).length]));
+    expect([...weights.values()].reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(WEIGHT_BYTES_MAX);
+    expect([...weights.keys()].filter((name) => name.startsWith('editor-'))).toHaveLength(1);
+    expect(readFileSync(join(kit.folder, 'index.html'), 'utf8')).not.toMatch(
+      /<script(?![^>]*\bsrc=)|<style|\bstyle=|https?:\/\/(?!www\.w3\.org)/,
+    );
+  });
+});

@@ -1,0 +1,230 @@
+// Verifies that a fault is always undone, however it ends. Uses real watchdogs on processes and files that the test
+// creates.
+
+import { type ChildProcess, execSync, spawn } from 'node:child_process';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { monotonicNowMs } from '../../../node/adapters/clock.ts';
+import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
+import { thisMachine } from '../../../node/app/faults/host-environment.ts';
+import type { HostChange } from '../../../node/faults/fault.ts';
+import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
+import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
+import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.ts';
+import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
+import { startWatchdog } from '../../../node/faults/scout/watchdog-process.ts';
+import {
+  type FoundProcess,
+  findProcesses,
+  isRunning,
+  isStopped,
+  processOf,
+  readTextOrEmpty,
+  trySignal,
+} from '../../../node/faults/scout/processes.ts';
+import { faultOf, inject, LONG_MS, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { until } from '../../support/until.ts';
+
+describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
+  const root = mkdtempSync(join(tmpdir(), 'quilt-watchdog-'));
+  const machine = { ...thisMachine(), watchdogPath: join(root, 'watchdog.mjs') };
+  const PAUSE = faultOf('pause', 'mixer');
+  const ENDED = { pid: process.pid, startTicks: '1' };
+  let folder: string;
+  let journal: FaultJournal;
+  let child: ChildProcess;
+  let mixer: FoundProcess;
+  let hands: FaultExecutor;
+  const at = (name: string): string => join(folder, name);
+  const sh = (script: string): string[] => ['sh', '-c', `cd "$0"; ${script}`, folder];
+  const faults = () => journal.records().filter(({ kind }) => kind === 'fault');
+  const signalWatchdog = (signal: NodeJS.Signals) => trySignal(faults()[0]!.owner!, signal);
+  const removal = (name: string): HostChange => ({
+    what: name,
+    make: [{ run: ['touch', at(name)] }],
+    undo: [{ remove: at(name) }],
+    isGone: { noFile: at(name) },
+  });
+
+  function open(): FaultExecutor {
+    const commands = {
+      copy: { run: sh('cat journal/quilt*.json > copy'), undo: ['true'] },
+      slow: { run: sh('echo $$ > maker; exec sleep 200'), undo: sh('cat /proc/$(cat maker)/cmdline > seen; true') },
+      half: { run: sh('touch half; echo no luck >&2; exit 3'), undo: sh('rm half') },
+      stubborn: { run: sh('touch broken'), undo: sh('test -e key && rm broken'), healed: sh('test ! -e broken') },
+      misspelt: { run: ['true'], undo: [at('none')] },
+    };
+    const processes = { mixer: { pidFile: at('pid'), start: sh('echo >> starts; echo $$ > pid; exec sleep 200') } };
+    const file = scoutFileOf({ processes, allow: { faults: 'all', processes: 'all', commands, atOnce: 2 } });
+    return createScoutExecutor({ file, journal, machine, loadTypes: loadFaultTypes });
+  }
+
+  // Bundle the watchdog once. Starting it from source takes five times as long.
+  beforeAll(
+    () =>
+      void buildSync({
+        entryPoints: [thisMachine().watchdogPath],
+        outfile: machine.watchdogPath,
+        bundle: true,
+        platform: 'node',
+        format: 'esm',
+      }),
+  );
+  beforeEach(async () => {
+    folder = mkdtempSync(join(root, 'host-'));
+    journal = new FaultJournal(at('journal'));
+    child = spawn('sleep', ['200']);
+    mixer = processOf(child.pid!);
+    writeFileSync(at('pid'), String(mixer.pid));
+    hands = open();
+    await until('the process runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
+  });
+  afterEach(async () => {
+    await hands.close();
+    for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) trySignal(each, 'SIGKILL');
+  });
+  afterAll(() => rmSync(root, { recursive: true }));
+
+  it('is journaled with its undo before it is applied, and ends after its duration', async () => {
+    expect(await inject(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
+    expect(JSON.parse(readTextOrEmpty(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
+    await hands.close();
+    expect(readdirSync(journal.folder)).toEqual([]);
+  });
+
+  it.each<[string, () => unknown, string]>([
+    ['the lease expires', () => hands.renew(monotonicNowMs() + 20), 'lease'],
+    ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
+    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout is shutting down'],
+    ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
+  ])('is healed when %s', async (_, happen, why) => {
+    const { first, last } = inject(hands, PAUSE);
+    expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
+    await until('the process is paused', () => isStopped(mixer));
+    const watchdog = faults()[0]!.owner!;
+    expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
+    await happen();
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining(why) });
+    expect([isStopped(mixer), isRunning(watchdog), faults()]).toEqual([false, false, []]);
+  });
+
+  it("is healed when the scout's pipe closes, as on kill -9", async () => {
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
+    const leash = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
+    leash.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
+    leash.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
+    const seen: boolean[] = [];
+    for await (const { is } of leash.messages) if (is === 'made' && seen.push(existsSync(at('made')))) break;
+    expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
+  });
+
+  it('has a watchdog that exits when its time to live expires', async () => {
+    const { messages } = await startWatchdog('quilt_1', journal.folder, 0, machine);
+    let last: unknown;
+    for await (const word of messages) last = word;
+    expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
+  });
+
+  it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is still being applied, when the watchdog gets %s', async (signal) => {
+    const { last } = inject(hands, faultOf('command', 'slow'));
+    await until('the fault is being applied', () => readTextOrEmpty(at('maker')) !== '');
+    signalWatchdog(signal);
+    expect((await last).is).toBe('refused');
+    expect([existsSync(at('seen')), readTextOrEmpty(at('seen'))]).toEqual([true, '']);
+  });
+
+  it('is not undone if it has not started', async () => {
+    const { last } = inject(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
+    await until('the fault is journaled', () => faults().length > 0);
+    signalWatchdog('SIGKILL');
+    expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
+  });
+
+  it('is rolled back when it fails halfway, and is not started without a working undo', async () => {
+    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
+    expect(existsSync(at('half'))).toBe(false);
+    expect(await hands.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${at('none')} was not found`);
+  });
+
+  it('reports working recovery commands when stuck, and stays in the journal until it is undone', async () => {
+    const stuck = await inject(hands, faultOf('command', 'stubborn', 1)).last;
+    await hands.close();
+    expect(await open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' })).toContain('quilt-swarm heal');
+    writeFileSync(at('key'), '');
+    execSync(stuck.is === 'stuck' ? stuck.commands.join('\n') : 'false');
+    expect(existsSync(at('broken'))).toBe(false);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ name: 'command', outcome: { is: 'healed' } }] });
+    expect(readdirSync(journal.folder)).toEqual([]);
+  });
+
+  it('has exclusive use of its resource, and its run has exclusive use of the host until the scout exits', async () => {
+    const second = () => open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' });
+    const copy = inject(hands, faultOf('command', 'copy'));
+    await copy.first;
+    expect(await inject(hands, faultOf('command', 'copy')).last).toEqual({
+      is: 'refused',
+      why: expect.stringContaining('is already changing the command copy'),
+    });
+    const pause = inject(hands, PAUSE);
+    await pause.first;
+    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({
+      is: 'refused',
+      why: expect.stringContaining('allow.maxConcurrent'),
+    });
+    await Promise.all([copy.heal(), pause.heal()]);
+    expect(await second()).toContain('run first is injecting faults on this host');
+    await hands.close();
+    expect(await second()).toBeNull();
+  });
+
+  it('may follow another fault on the same resource without a gap', async () => {
+    const atMs = monotonicNowMs();
+    const plays = [atMs, atMs + 200].map((each) => inject(hands, faultOf('pause', 'mixer', 200), each).last);
+    expect(await Promise.all(plays)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
+  });
+
+  it('repeats in cycles, and finds the current processes for each', async () => {
+    expect(await inject(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
+      is: 'healed',
+    });
+    expect([readTextOrEmpty(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
+  });
+
+  it('does not signal a process that only reuses the PID of the paused one', async () => {
+    child.kill('SIGSTOP');
+    await until('the process is paused', () => isStopped(mixer));
+    const former = { ...mixer, startTicks: '1' };
+    const change: HostChange = {
+      what: '',
+      make: [],
+      undo: [{ signal: 'SIGCONT', to: [former] }],
+      isGone: { notStopped: former },
+      isAlwaysUndone: true,
+    };
+    journal.write('quilt_1', former, { runId: '', name: '', changes: [change] });
+    journal.setBegun('quilt_1', true);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'healed' } }] });
+    expect(isStopped(mixer)).toBe(true);
+  });
+
+  it('is undone after a reboot only for changes that survive a reboot', async () => {
+    for (const name of ['lasting', 'foreign']) writeFileSync(at(name), '');
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')] });
+    const { path } = faults()[0]!;
+    writeFileSync(path, readTextOrEmpty(path).replace(bootId(), 'an earlier boot'));
+    await healHostLeftovers(journal.folder);
+    expect([existsSync(at('lasting')), existsSync(at('foreign')), faults()]).toEqual([false, true, []]);
+  });
+
+  it('is not read from a journal that other users can write', async () => {
+    journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
+    chmodSync(faults()[0]!.path, 0o666);
+    expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
+    chmodSync(journal.folder, 0o777);
+    expect(await healHost(journal.folder)).toMatchObject({ problems: [{ code: 'QUILT_JOURNAL' }] });
+    expect(await inject(hands, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
+  });
+});

@@ -1,0 +1,168 @@
+// Verifies that every command sanitizes untrusted text in its output: escape codes, line breaks and bidirectional
+// control characters in files, folders, summaries, records and responses from other nodes. Also verifies that no error
+// message echoes a ticket that was pasted into the wrong argument.
+
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { summarize } from '../../node/results/summary/summary.ts';
+import { type ControlServer, serveControl, socketPathOf } from '../../node/runtime/control.ts';
+import { renderSummary } from '../../node/results/render/terminal/summary.ts';
+import { renderCompactSummary } from '../../node/results/render/terminal/summary-compact.ts';
+import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
+import { builtProgram } from '../support/shared-build.ts';
+
+/** Clears the screen, forges a line, reverses the text direction, and starts a C1 sequence. */
+const EVIL = 'x\u001b[2J\u0007\nFORGED\r\u202ey\u009b1m';
+/** Anything that a terminal would interpret. The product's own lines end with a line feed, and color is off. */
+const TERMINAL_CONTROLS = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]|^\s*FORGED/m;
+
+const entry = await builtProgram();
+const folder = mkdtempSync(join(tmpdir(), 'quilt-foreign-'));
+let control: ControlServer;
+
+/** Keys with enumerated values, which never hold user-defined text. */
+const ENUM_KEYS = new Set(['kind', 'unit', 'state', 'level', 'verdict', 'exit', 'end', 'code', 'side', 'role', 'type', 'vendor']);
+/** Appends the hostile text to every free-form string in a document. */
+function poisoned(value: unknown, key = ''): unknown {
+  if (typeof value === 'string') return ENUM_KEYS.has(key) ? value : value + EVIL;
+  if (Array.isArray(value)) return value.map((each) => poisoned(each, key));
+  if (typeof value !== 'object' || value === null) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, poisoned(each, name)]));
+}
+
+const scenario = `name: plain
+description: "${'x\\e[2J\\nFORGED\\u202e'}"
+targets: { api: 'http://127.0.0.1:9' }
+groups:
+  callers:
+    type: http
+    load: { endpoints: 2, shape: [{ step: 100%, for: 2s }] }
+    behavior: { baseUrl: '\${targets.api}', requests: [{ name: "a\\e[2J\\nFORGED", url: / }] }
+thresholds: { 'http_req_duration{name:"a\\e[2J\\nFORGED"}': p(95)<9 }
+`.replace(`{ 'http_req_duration{name:"a\\e[2J\\nFORGED"}': p(95)<9 }`, `{ "http_req_duration{name:'a\\e[2J\\nFORGED'}": p(95)<9 }`);
+
+const summary = poisoned(summarize(sampleAggregate(), sampleFacts())) as ReturnType<typeof summarize>;
+
+beforeAll(async () => {
+  mkdirSync(join(folder, 'bin'));
+  writeFileSync(join(folder, 'bin', 'sipp'), `#!/bin/sh\nprintf 'SIPp v3.7\\033[2J\\202\\nFORGED'\n`);
+  chmodSync(join(folder, 'bin', 'sipp'), 0o755);
+  for (const [name, content] of [
+    [`good${EVIL}.yaml`, scenario],
+    [`bad${EVIL}.yaml`, `${scenario}"k\\e[2J\\nFORGED": 1\n`],
+    ['summary.json', JSON.stringify(summary)],
+    ['summary.txt', `report ${EVIL}`.replace('\n', '')],
+  ] as const)
+    writeFileSync(join(folder, name), content);
+  mkdirSync(join(folder, '.quilt', 'launches'), { recursive: true });
+  const record = { runId: 'r1', expiresWallMs: 4e12, places: [{ cloud: 'aws', region: 'eu' }] };
+  writeFileSync(join(folder, '.quilt', 'launches', 'r1.json'), JSON.stringify(record));
+  writeFileSync(join(folder, '.quilt', 'launches', `r2${EVIL}.json`), '{');
+  mkdirSync(join(folder, 'live'));
+  const node = {
+    node: `id${EVIL}`,
+    name: `n${EVIL}`,
+    role: 'load',
+    load: true,
+    state: 'live',
+    shards: 1,
+    labels: { region: EVIL },
+    health: null,
+  };
+  const board = {
+    boardVersion: 1,
+    scenario: EVIL,
+    phase: 'running',
+    elapsedMs: 1,
+    totalMs: 2,
+    endpointsActive: 1,
+    endpointsPlanned: 1,
+    endpointsPeak: 1,
+    nodesLive: 1,
+    nodesExpected: 1,
+    coordinator: EVIL,
+    term: 1,
+    groups: [{ group: EVIL, type: EVIL, active: 1, planned: 1, peak: 1, ratePerS: 1, p95Ms: 1, errorsPerS: 1 }],
+    troubles: [{ level: 'error', text: EVIL }],
+    note: EVIL,
+    spending: null,
+  };
+  const status = { runId: EVIL, shards: 1, shardsOwned: 1, sinceT0Ms: 1, nodes: [node], notes: [{ level: 'info', text: EVIL }], board };
+  control = await serveControl(socketPathOf(join(folder, 'live')), async () => ({ ok: true, value: status }));
+});
+afterAll(async () => {
+  await control.close();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function outputOf(...args: string[]): Promise<string> {
+  const env = { ...process.env, XDG_STATE_HOME: folder, PATH: [join(folder, 'bin'), process.env.PATH].join(delimiter) };
+  const child = spawn(process.execPath, [entry, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  return (await Promise.all([text(child.stdout), text(child.stderr)])).join('');
+}
+
+it.concurrent.each<[string, string[], string]>([
+  ['plan', [`good${EVIL}.yaml`], 'callers'],
+  ['validate', [`good${EVIL}.yaml`], 'valid'],
+  ['validate', [`bad${EVIL}.yaml`], 'is not a known key here'],
+  ['run', [`none${EVIL}.yaml`], 'none'],
+  ['compare', ['summary.json', 'summary.json', '--max-worse', '10%'], 'REQUESTS'],
+  ['compare', [`none${EVIL}`, 'summary.json'], 'does not exist'],
+  ['report', [`none${EVIL}`], 'none'],
+  ['status', ['live'], 'shards owned'],
+  ['status', ['.'], 'report'],
+  ['status', [`none${EVIL}`], 'the run folder'],
+  ['logs', ['nobody', 'live'], 'nodes: n'],
+  ['scale', [`g${EVIL}`, `2${EVIL}`, 'live'], 'a multiplier'],
+  ['reap', [], 'r2'],
+  ['reap', [`r${EVIL}`], 'no launch of run'],
+  ['doctor', [], 'SIPp'],
+  ['prices', [], 'prices as of'],
+  ['prices', ['--refresh', EVIL], 'no price table'],
+  [`verb${EVIL}`, [], 'unknown command'],
+  ['run', [`--flag${EVIL}`], 'unknown option'],
+])('%s %j', { timeout: 60_000 }, async (command, args, word) => {
+  const shown = await outputOf(command, ...args);
+  expect(shown).toContain(word);
+  expect(shown).not.toMatch(TERMINAL_CONTROLS);
+});
+
+it('the summary of a run', () => {
+  const lines = renderSummary(summary, { color: false, columns: 120 });
+  expect(lines.length).toBeGreaterThan(30);
+  lines.push(...renderCompactSummary(summary, { color: false, columns: 120 }));
+  expect(lines.filter((line) => TERMINAL_CONTROLS.test(line) || line.includes('\n'))).toEqual([]);
+});
+
+const ticket = `quilt2-${randomBytes(240).toString('base64url')}`;
+it.concurrent.each([
+  [ticket],
+  ['run', ticket],
+  ['run', 'x.yaml', ticket],
+  ['run', 'x.yaml', `--${ticket}`],
+  ['run', 'x.yaml', '--nodes', ticket],
+  ['plan', ticket],
+  ['validate', ticket],
+  ['report', ticket],
+  ['compare', ticket, ticket],
+  ['status', ticket],
+  ['status', ticket.slice(20)],
+  ['stop', ticket],
+  ['scale', 'g', '2', ticket],
+  ['logs', ticket],
+  ['logs', 'node-1', ticket],
+  ['join', ticket],
+  ['reap', ticket],
+  ['prices', '--refresh', ticket],
+  ['console', ticket],
+])('%s does not echo a ticket', { timeout: 60_000 }, async (...args) => {
+  const shown = await outputOf(...args);
+  expect(shown).not.toBe('');
+  // Not even a part of it may appear.
+  expect(shown).not.toContain(ticket.slice(60, 120));
+});

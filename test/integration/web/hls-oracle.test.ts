@@ -1,0 +1,48 @@
+// Compares our HLS viewer with hls.js in Chromium on the same stream and at the same bandwidth. Both must measure the
+// same values within the tolerances below. The stream comes from the embedded target, with renditions of 0.3, 1 and 3
+// Mbit/s in 2 s segments.
+
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { startTarget, type Target } from '../../../node/target/target.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
+import { playHls } from '../../support/web/hls/hls-player.ts';
+import { watchHls } from '../../support/web/hls/own-viewer.ts';
+import { needs } from '../../support/prerequisites.ts';
+
+const FIRST_FRAME_MS = 1500;
+const STALL_MS = 2000;
+const LATENCY_MS = 2000;
+
+const parts = needs('chromium');
+
+describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
+  let browser: Browser;
+  let target: Target;
+  beforeAll(async () => {
+    browser = await launchChromium();
+    target = await startTarget({ sip: 'off' });
+  });
+  afterAll(async () => {
+    await browser?.close();
+    await target?.stop();
+  });
+
+  it.concurrent.each([
+    [2000, 360, 1_000_000],
+    [250, 180, 300_000],
+  ])('at a bandwidth of %d kbit/s', async (kbps, height, bps) => {
+    const url = `${target.url}/live/master.m3u8`;
+    const seconds = 9;
+    const lines = [{ share: '100%', down: `${kbps}kbit` }];
+    const [theirs, ours] = await Promise.all([playHls(browser, url, { seconds, kbps }), watchHls({ url, lines }, seconds + 1)]);
+    expect(ours.failures).toEqual([]);
+    expect(Math.abs((ours.firstFrameMs ?? 0) - (theirs.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
+    expect([ours.rates.at(-1), theirs.levels.at(-1)?.height]).toEqual([bps, height]);
+    const still = theirs.stalls.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
+    const stoodMs = ours.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
+    expect(Math.abs(stoodMs - still)).toBeLessThan(STALL_MS);
+    expect(stoodMs > 0).toBe(kbps === 250);
+    expect(Math.abs((ours.latencyMs ?? 0) - (theirs.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
+  });
+});

@@ -1,0 +1,158 @@
+// Tests the HTTP connection lifecycle against servers that count connections. Responses without a body keep the
+// connection open, and a request that races with a closing connection is resent. The cases cover HTTP and HTTPS with
+// per-endpoint and shared connections.
+
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
+import { createServer as createTlsServer } from 'node:tls';
+import { afterEach, describe, expect, it } from 'vitest';
+import { selfSigned } from '../../../tools/self-signed.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+
+const closing: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of closing.splice(0)) await close();
+});
+
+async function listen(server: Server): Promise<number> {
+  const sockets = new Set<Socket>();
+  server.on('connection', (socket: Socket) => sockets.add(socket));
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  closing.push(() => {
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return (server.address() as AddressInfo).port;
+}
+
+async function run(behavior: object, port: number): Promise<WorkerHarness> {
+  const load = { endpoints: 1, shape: [{ step: 1, for: '10s' }] };
+  const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior } } });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  closing.push(() => lab.close());
+  await lab.runAll();
+  return lab;
+}
+
+const OK = 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok';
+
+/** Responds to the first request on each connection. `next.answered` runs after that response, and `next.asked` handles later requests. */
+function respondOnce(next: { readonly answered?: (socket: Socket) => void; readonly asked?: (socket: Socket) => void }): {
+  readonly onSocket: (socket: Socket) => void;
+  readonly asked: () => number;
+} {
+  let asked = 0;
+  const onSocket = (socket: Socket): void => {
+    let isFirst = true;
+    socket.on('error', () => {});
+    socket.on('data', () => {
+      asked++;
+      if (!isFirst) return next.asked?.(socket);
+      isFirst = false;
+      socket.write(OK);
+      next.answered?.(socket);
+    });
+  };
+  return { onSocket, asked: () => asked };
+}
+
+/**
+ * Closes the connection after the response is read, then blocks the process until the next request is due 100 ms later.
+ * Timers run before socket events, so the client sends the request before it sees the close.
+ */
+async function closeUnseen(socket: Socket): Promise<void> {
+  for (let turn = 0; turn < 3; turn++) await setImmediate();
+  socket.destroy();
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120);
+}
+
+describe.each(['http', 'https'])('%s', (scheme) => {
+  const listenTo = (onSocket: (socket: Socket) => void): Promise<number> =>
+    listen(scheme === 'http' ? createServer(onSocket) : createTlsServer(selfSigned(), onSocket));
+  const call = (port: number, method: string) => ({ url: `${scheme}://127.0.0.1:${port}/`, method, think: '100ms', repeat: 4 });
+
+  it.each(['per-endpoint', 'shared'])('resends a request that races with a closing connection: %s', async (connections) => {
+    const { onSocket, asked } = respondOnce({ answered: closeUnseen });
+    const port = await listenTo(onSocket);
+    const lab = await run({ repeat: 1, insecureTls: true, connections, requests: [{ ...call(port, 'POST'), text: 'x' }] }, port);
+    expect(lab.errors()).toEqual([]);
+    expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 4 });
+    expect([counterOf(lab.metric('http_reqs_resent')), asked()]).toEqual([3, 4]);
+  });
+
+  it.each([
+    ['POST', 0],
+    ['GET', 0],
+    ['GET', 10],
+    ['GET', 50],
+  ])('does not resend a request that the server received: %s, closed after %i ms', async (method, ms) => {
+    const { onSocket, asked } = respondOnce({
+      asked: (socket) => void (ms === 0 ? socket.destroy() : setTimeout(() => socket.destroy(), ms)),
+    });
+    const port = await listenTo(onSocket);
+    const behavior = { repeat: 1, insecureTls: true, onFailure: 'continue', retryPause: '1ms', requests: [call(port, method)] };
+    const lab = await run(behavior, port);
+    expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 4 });
+    expect([counterOf(lab.metric('http_reqs_resent')), asked()]).toEqual([0, 4]);
+  });
+});
+
+it.each([
+  ['GET', 1],
+  ['POST', 0],
+])('treats a bare reset after the known idle timeout as an idle close, for idempotent methods only: %s', async (method, resent) => {
+  let isSeen = false;
+  const { onSocket } = respondOnce({
+    answered(socket) {
+      if (!isSeen) setTimeout(() => socket.destroy(), 20);
+      isSeen = true;
+    },
+    asked: (socket) => socket.resetAndDestroy(),
+  });
+  const port = await listen(createServer(onSocket));
+  const url = `http://127.0.0.1:${port}/`;
+  const lab = await run(
+    {
+      repeat: 1,
+      requests: [
+        { url, think: '300ms' },
+        { url, think: '600ms' },
+        { url, method },
+      ],
+    },
+    port,
+  );
+  expect([counterOf(lab.metric('http_reqs_resent')), lab.errors().length]).toEqual([resent, 1 - resent]);
+});
+
+it('fails a request when a new connection closes without a response', async () => {
+  const port = await listen(createServer((socket) => socket.on('error', () => {}).once('data', () => socket.destroy())));
+  const lab = await run({ repeat: 1, retryPause: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
+  expect(lab.errors().map(({ cause, count }) => `${cause} ${count}`)).toEqual(['reset 1']);
+});
+
+it('keeps the connection open after a response without a body', async () => {
+  const server = createServer((socket) => {
+    socket.on('error', () => {});
+    socket.on('data', (bytes) =>
+      socket.write(bytes.toString().startsWith('HEAD') ? 'HTTP/1.1 200 OK\r\n\r\n' : 'HTTP/1.1 204 No Content\r\n\r\n'),
+    );
+  });
+  const port = await listen(server);
+  const url = `http://127.0.0.1:${port}/`;
+  const lab = await run(
+    {
+      repeat: 1,
+      requests: [
+        { url, method: 'DELETE', repeat: 5 },
+        { url, method: 'HEAD', repeat: 5 },
+      ],
+    },
+    port,
+  );
+  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(1);
+  expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 0, total: 10 });
+});

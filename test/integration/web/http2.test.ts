@@ -1,0 +1,229 @@
+// Tests HTTP/2 against Node's server (nghttp2): requests arrive intact, one connection multiplexes many requests, and
+// the client falls back to HTTP/1.1 when the server requires it.
+
+import { createServer as createPlainServer, createSecureServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
+import { createServer as createTlsServer } from 'node:https';
+import { type AddressInfo, createServer as createSocketServer, type Socket } from 'node:net';
+import { afterEach, expect, it } from 'vitest';
+import { selfSigned } from '../../../tools/self-signed.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+
+const closing: (() => unknown)[] = [];
+afterEach(async () => {
+  for (const close of closing.splice(0)) await close();
+});
+const pair = selfSigned();
+
+async function listen(server: Http2Server | ReturnType<typeof createTlsServer>): Promise<number> {
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const sessions = new Set<ServerHttp2Session>();
+  server.on('session', (session: ServerHttp2Session) => sessions.add(session));
+  closing.push(() => {
+    for (const session of sessions) session.destroy();
+    server.close();
+  });
+  return (server.address() as AddressInfo).port;
+}
+
+async function run(behavior: object, port: number, endpoints = 1): Promise<WorkerHarness> {
+  const load = { endpoints, shape: [{ step: endpoints, for: '10s' }] };
+  const common = { repeat: 1, insecureTls: true, http2: true, ...behavior };
+  const scenario = JSON.stringify({ name: 'lab', groups: { users: { type: 'http', load, gracefulStop: '1s', behavior: common } } });
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  closing.push(() => lab.close());
+  await lab.runAll();
+  return lab;
+}
+
+it('sends the configured requests and receives the responses', async () => {
+  const seen: string[] = [];
+  const long = 'x'.repeat(300_000);
+  const server = createSecureServer(pair, (request, response) => {
+    const chunks: Buffer[] = [];
+    request.on('data', (chunk: Buffer) => chunks.push(chunk));
+    request.on('end', () => {
+      const { 'x-user': user, cookie, 'content-length': length } = request.headers;
+      const body = Buffer.concat(chunks).length;
+      seen.push([request.method, request.url, request.headers[':authority'], user, cookie, length, body].join(' '));
+      response.setHeader('set-cookie', [`n=${seen.length}; Path=/`, 'other=1; Path=/elsewhere']);
+      if (request.url === '/old') return response.writeHead(302, { location: '/new?a=b' }).end();
+      response.setHeader('x-known', 'Jürgen');
+      response.end(JSON.stringify({ id: 7, long }));
+    });
+  });
+  const port = await listen(server);
+  const url = `https://127.0.0.1:${port}`;
+  const lab = await run(
+    {
+      baseUrl: url,
+      cookies: true,
+      headers: { 'x-user': 'Łukasz' },
+      requests: [
+        {
+          url: '/old',
+          checks: [
+            { json: '$.id', equals: 7 },
+            { header: 'x-known', exists: true },
+          ],
+        },
+        { url: '/up', method: 'POST', text: long, captures: { id: '$.id' } },
+        { url: '/again/${captured.id}', repeat: 3 },
+      ],
+    },
+    port,
+  );
+  expect(lab.errors()).toEqual([]);
+  const bytes = Buffer.from('Łukasz').toString('latin1');
+  expect(seen).toEqual([
+    `GET /old 127.0.0.1:${port} ${bytes}   0`,
+    `GET /new?a=b 127.0.0.1:${port} ${bytes} n=1  0`,
+    `POST /up 127.0.0.1:${port} ${bytes} n=2 300000 300000`,
+    `GET /again/7 127.0.0.1:${port} ${bytes} n=3  0`,
+    `GET /again/7 127.0.0.1:${port} ${bytes} n=4  0`,
+    `GET /again/7 127.0.0.1:${port} ${bytes} n=5  0`,
+  ]);
+  expect(rateOf(lab.metric('checks'))).toMatchObject({ pass: 2, total: 2 });
+  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(1);
+});
+
+it.each([
+  ['per-endpoint', 20],
+  ['shared', 1],
+])('%s: 20 endpoints hold %i connections', async (connections, count) => {
+  const server = createSecureServer(
+    { ...pair, settings: { maxConcurrentStreams: 50 } },
+    (_, response) => void setTimeout(() => response.end('ok'), 20),
+  );
+  const port = await listen(server);
+  const lab = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 5 }] }, port, 20);
+  expect(lab.errors()).toEqual([]);
+  expect([counterOf(lab.metric('http_reqs')), trendOf(lab.metric('http_req_connecting')).count]).toEqual([100, count]);
+});
+
+it('queues requests when the server limits concurrent streams', async () => {
+  let most = 0;
+  let now = 0;
+  const server = createSecureServer({ ...pair, settings: { maxConcurrentStreams: 3 } }, (_, response) => {
+    most = Math.max(most, ++now);
+    setTimeout(() => {
+      now--;
+      response.end('ok');
+    }, 5);
+  });
+  const port = await listen(server);
+  const lab = await run({ connections: 'shared', connectionsMax: 2, requests: [{ url: `https://127.0.0.1:${port}/` }] }, port, 30);
+  expect([lab.errors(), counterOf(lab.metric('http_reqs')), most]).toEqual([[], 30, 6]);
+});
+
+it.each(['per-endpoint', 'shared'])('falls back to HTTP/1.1 when the server does not support HTTP/2: %s', async (connections) => {
+  const versions: string[] = [];
+  const server = createTlsServer(pair, (request, response) => {
+    versions.push(request.httpVersion);
+    response.end('ok');
+  });
+  const port = await listen(server);
+  const lab = await run({ connections, requests: [{ url: `https://127.0.0.1:${port}/`, repeat: 3 }] }, port);
+  expect([lab.errors(), versions, trendOf(lab.metric('http_req_connecting')).count]).toEqual([[], ['1.1', '1.1', '1.1'], 1]);
+});
+
+it('uses cleartext HTTP/2 with prior knowledge', async () => {
+  const port = await listen(createPlainServer((_, response) => void response.end('ok')));
+  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 3 }] }, port);
+  expect([lab.errors(), counterOf(lab.metric('http_reqs'))]).toEqual([[], 3]);
+});
+
+it('opens a new connection after GOAWAY, and reports a canceled request', async () => {
+  const server = createSecureServer(pair, (request, response) => {
+    const { session } = request.stream;
+    if (request.url === '/cancelled') return request.stream.close(8);
+    response.end('ok', () => setImmediate(() => session?.goaway(0)));
+  });
+  const port = await listen(server);
+  const url = `https://127.0.0.1:${port}`;
+  const lab = await run(
+    { onFailure: 'continue', requests: [{ url: `${url}/`, repeat: 3, think: '20ms' }, { url: `${url}/cancelled` }] },
+    port,
+  );
+  expect(lab.errors().map(({ cause, example }) => [cause, example.replace(/:\d+/g, '')])).toEqual([
+    ['reset', 'GET https://127.0.0.1/cancelled at 127.0.0.1: the target canceled the request (cancel)'],
+  ]);
+  expect(trendOf(lab.metric('http_req_connecting')).count).toBe(4);
+});
+
+it('retries over HTTP/1.1 after HTTP_1_1_REQUIRED', async () => {
+  const versions: string[] = [];
+  const server = createSecureServer({ ...pair, allowHTTP1: true }, (request, response) => {
+    versions.push(request.httpVersion);
+    if (request.httpVersion === '2.0' && request.url === '/old') return request.stream.close(13);
+    response.end('ok');
+  });
+  const port = await listen(server);
+  const url = `https://127.0.0.1:${port}`;
+  const lab = await run({ requests: [{ url: `${url}/` }, { url: `${url}/old` }, { url: `${url}/` }] }, port);
+  expect(lab.errors()).toEqual([]);
+  expect(versions).toEqual(['2.0', '2.0', '1.1', '1.1']);
+});
+
+/** Starts a server that responds to the requests on each connection with the given hex-encoded frames, and counts the requests. */
+async function script(answers: readonly string[]): Promise<{ readonly port: number; readonly asked: () => number }> {
+  let asked = 0;
+  const server = createSocketServer((socket) => {
+    let turn = 0;
+    socket.on('data', (bytes) => {
+      // A SETTINGS acknowledgment is nine bytes long.
+      if (bytes.length <= 9) return;
+      asked++;
+      socket.write(Buffer.from(answers[turn++] ?? '', 'hex'));
+    });
+    socket.on('error', () => {});
+    closing.push(() => socket.destroy());
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closing.push(() => server.close());
+  return { port: (server.address() as AddressInfo).port, asked: () => asked };
+}
+const settings = '000000040000000000';
+const answered = '00000101050000000188';
+
+it('abandons a connection that the server keeps open after GOAWAY', async () => {
+  const goaway = '0000080700000000000000000100000000';
+  const { port, asked } = await script([settings + answered + goaway]);
+  const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '1s' };
+  const lab = await run({ http2: 'prior-knowledge', requests: [request] }, port);
+  expect([lab.errors(), counterOf(lab.metric('http_reqs')), asked()]).toEqual([[], 3, 3]);
+});
+
+it('does not resend a request when the server closes without GOAWAY', async () => {
+  const asked: string[] = [];
+  let latest: Socket | null = null;
+  const server = createPlainServer((request, response) => {
+    asked.push(request.url);
+    if (asked.length === 2) latest?.destroy();
+    else response.end('ok');
+  });
+  server.on('connection', (socket: Socket) => {
+    latest = socket;
+  });
+  const port = await listen(server);
+  const call = { url: `http://127.0.0.1:${port}/`, method: 'POST', repeat: 2, think: '20ms' };
+  const lab = await run({ http2: 'prior-knowledge', requests: [call] }, port);
+  expect([lab.errors().map(({ cause }) => cause), asked.length]).toEqual([['reset'], 2]);
+});
+
+it('does not resend a request after a malformed response', async () => {
+  const dataWithoutHead = '00000100000000000378';
+  const { port, asked } = await script([settings + answered, dataWithoutHead]);
+  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 2, think: '20ms' }] }, port);
+  expect([lab.errors().map(({ cause }) => cause), asked()]).toEqual([['garbage'], 2]);
+});
+
+it('reports a server that only speaks HTTP/1', async () => {
+  const { createServer } = await import('node:http');
+  const server = createServer((_, response) => void response.end('ok'));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closing.push(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
+  expect(lab.errors().map(({ cause }) => cause)).toEqual(['garbage']);
+  expect(lab.errors()[0]?.example).toContain('is this HTTP/2?');
+});

@@ -1,0 +1,107 @@
+// Records a visit to a small test shop with Chromium, imports the HAR file, and replays the scenario against the same
+// shop. The shop issues different tokens and IDs on replay, and must see the same journey.
+
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, it } from 'vitest';
+import { importScenario } from '../../../node/scenario/import/import-scenario.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { counterOf, rateOf, startWorkerHarness } from '../../support/swarm/worker-harness.ts';
+
+const need = needs('chromium');
+const closing: (() => unknown)[] = [];
+afterAll(async () => {
+  for (const close of closing.splice(0).reverse()) await close();
+});
+
+const LOGIN = '<link rel="icon" href="data:,"><link rel="stylesheet" href="/shop.css"><form method="post" action="/login">';
+const HOME = `<link rel="icon" href="data:,"><img src="/logo.png"><script>
+  const ask = async (url, options) => (await fetch(url, options)).json();
+  const send = (method, body) => ({ method, headers: { 'content-type': 'application/json', authorization: 'Bearer ' + token }, body: JSON.stringify(body) });
+  let token;
+  (async () => {
+    token = (await ask('/api/token', { method: 'POST' })).token;
+    const { items } = await ask('/api/items?sort=price', send('GET'));
+    await ask('/api/items/' + items[1].id + '/orders', send('POST', { item_id: items[1].id, note: 'a \${b} "c" é' }));
+    document.title = 'done';
+  })();
+</script>`;
+
+/** The shop issues new tokens and IDs to each visitor and rejects wrong values. */
+function shop(seen: string[]): (request: IncomingMessage, response: ServerResponse) => void {
+  let visitors = 0;
+  const isOwn = (text: string | undefined, kind: string): boolean => text?.includes(`${kind}-${visitors}-x`) === true;
+  return (request, response) => {
+    const chunks: Buffer[] = [];
+    request.on('data', (chunk: Buffer) => chunks.push(chunk));
+    request.on('end', () => {
+      const { url = '', method = '', headers } = request;
+      const body = Buffer.concat(chunks).toString('utf8');
+      const answer = (status: number, type: string, text: string, more: Record<string, string> = {}): void => {
+        if (!/\.(css|png)$/.test(url)) seen.push(`${status} ${method} ${url} ${body}`.trim().replaceAll(/\b(csrf|item)-?\d+/g, '$1'));
+        response.writeHead(status, { 'content-type': type, ...more }).end(text);
+      };
+      const json = (value: object): void => answer(200, 'application/json', JSON.stringify(value));
+      if (url === '/') return answer(302, 'text/plain', '', { location: '/login' });
+      if (url === '/login' && method === 'GET') {
+        visitors += 1;
+        const fields = `<input type="hidden" name="csrf" value="csrf-${visitors}-x"><input name="user"><input name="password"><button>`;
+        return answer(200, 'text/html; charset=utf-8', LOGIN + fields, { 'set-cookie': `sid=sid-${visitors}-x; HttpOnly` });
+      }
+      if (/\.(css|png)$/.test(url)) return answer(200, url.endsWith('css') ? 'text/css' : 'image/png', '');
+      if (!isOwn(headers.cookie, 'sid')) return answer(401, 'text/plain', 'no cookie');
+      if (url === '/login')
+        return isOwn(body, 'csrf') ? answer(303, 'text/plain', '', { location: '/home' }) : answer(403, 'text/plain', 'forged');
+      if (url === '/home') return answer(200, 'text/html; charset=utf-8', HOME);
+      if (url === '/api/token') return json({ token: `token-${visitors}-x` });
+      if (!isOwn(headers.authorization, 'token')) return answer(401, 'text/plain', 'no token');
+      return json({ items: [{ id: `item${visitors}0` }, { id: `item${visitors}1` }] });
+    });
+  };
+}
+
+it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded'), async () => {
+  const seen: string[] = [];
+  const server = createServer(shop(seen));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  closing.push(() => {
+    server.closeAllConnections();
+    server.close();
+  });
+  const { port } = server.address() as AddressInfo;
+  const path = join(mkdtempSync(join(tmpdir(), 'quilt-har-')), 'shop.har');
+  const browser = await launchChromium();
+  closing.push(() => browser.close());
+  const context = await browser.newContext({ recordHar: { path } });
+  const page = await context.newPage();
+  await page.goto(`http://127.0.0.1:${port}/`);
+  await page.fill('[name=user]', 'ann');
+  await page.fill('[name=password]', 'one two');
+  await page.click('button');
+  await page.waitForFunction(() => globalThis.document.title === 'done');
+  await context.close();
+  const recorded = seen.splice(0);
+  expect(recorded).toHaveLength(7);
+
+  const made = importScenario({ name: 'shop.har', text: readFileSync(path, 'utf8') });
+  if (!made.ok) throw new Error(JSON.stringify(made.problems));
+  expect(made.value.notes).toEqual([
+    expect.stringMatching(/^password is a variable/),
+    'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
+  ]);
+  // One iteration by one endpoint.
+  const scenario = made.value.text
+    .replace(/endpoints: \d+/, 'endpoints: 1')
+    .replace('over: 6s', 'over: 1ms')
+    .replace(/( +)cookies: true/, '$&\n$1repeat: 1');
+  const lab = await startWorkerHarness({ scenario, targets: [`127.0.0.1:${port}`] });
+  closing.push(() => lab.close());
+  await lab.runAll();
+  expect(lab.errors()).toEqual([]);
+  expect(seen).toEqual(recorded);
+  expect([rateOf(lab.metric('http_req_failed')).pass, counterOf(lab.metric('iterations'))]).toEqual([0, 1]);
+});

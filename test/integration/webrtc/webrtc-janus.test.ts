@@ -1,0 +1,182 @@
+// Tests the `webrtc` endpoint type against a real Janus, whose admin API reports what it received, and against
+// janus-whep-server.
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import type { Server } from 'node:http';
+import { createRequire, registerHooks } from 'node:module';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { MOUNTPOINT, ROOM } from '../../../tools/lab/janus/configuration.ts';
+import { type Janus, startJanus } from '../../../tools/lab/janus/janus.ts';
+import { needsVethPair } from '../../support/faults/network-namespace.ts';
+import { long } from '../../support/prerequisites.ts';
+import { behaviorOfManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
+
+interface HandleInfo {
+  readonly plugin_specific: { readonly id?: number };
+  readonly webrtc: { readonly media: Record<string, { type: string; ssrc: object; stats: { in: Record<string, number> } }> };
+}
+
+const need = needsVethPair('janus');
+const SMALL = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
+
+describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
+  let janus: Janus;
+  const at = (plugin: string, room?: number) => ({ janus: { url: janus.url, plugin, room } });
+  const medium = async (kind: string) =>
+    Object.values((await janus.handles<HandleInfo>())[0]?.webrtc.media ?? {}).find(({ type }) => type === kind);
+
+  beforeAll(async () => {
+    janus = await startJanus();
+  });
+  beforeEach(() => expect.poll(async () => (await janus.handles()).length).toBe(0));
+  afterAll(() => janus.stop());
+
+  it.skipIf(long.isMissing)(long.title('EchoTest receives every packet that is counted as sent'), async () => {
+    const crowd = await startParticipants({ ...at('echotest'), publish: SMALL });
+    await crowd.waitUntil('several seconds of audio are echoed', () => crowd.sum('packets_received:audio') >= 150);
+    for (const kind of ['audio', 'video']) {
+      const before = crowd.sum(`packets_sent:${kind}`);
+      const seen = (await medium(kind))?.stats.in.packets;
+      // A packet may be in flight, and the first ones may have arrived before Janus had its keys.
+      expect(seen).toBeGreaterThanOrEqual(before - 4);
+      expect(seen).toBeLessThanOrEqual(crowd.sum(`packets_sent:${kind}`));
+    }
+    expect(crowd.sum('packets_sent:video') / crowd.sum('packets_sent:audio')).toBeCloseTo(20 / 50, 1);
+    await crowd.leaveCleanly();
+  });
+
+  it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest echoes %s', async (codec) => {
+    const crowd = await startParticipants({ ...at('echotest'), publish: { video: { codec } } });
+    await crowd.waitForSamples('first_key_frame');
+    await crowd.leaveCleanly();
+  });
+
+  it.each([
+    ['echotest', undefined, 'data_rtt'],
+    ['videoroom', ROOM, 'data_delivery'],
+  ])('%s carries data channel messages alongside media', async (plugin, room, metric) => {
+    const crowd = await startParticipants({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
+    await crowd.waitForSamples(metric, 10);
+    await crowd.waitForSamples('first_packet', 2);
+    await crowd.leaveCleanly();
+  });
+
+  it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
+    const room = at('videoroom', ROOM);
+    const camera = await startParticipants({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
+    await camera.waitUntilJoined();
+    await expect.poll(async () => (await medium('video'))?.ssrc).toHaveProperty('ssrc-peer-sim-2');
+    const watching = Object.entries({ low: 180, medium: 360, high: 720 }).map(async ([layer, height]) => {
+      const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: { layer } }, 1, layer);
+      await viewer.waitUntil(`${height}p video arrives`, () => viewer.values('frame_height').at(-1) === height);
+      await viewer.leaveCleanly();
+    });
+    await Promise.all(watching);
+    await camera.leaveCleanly();
+  });
+
+  it.skipIf(long.isMissing)(
+    long.title('VideoRoom: participants that join concurrently all see each other, and a viewer switches feeds when a publisher leaves'),
+    async () => {
+      const room = at('videoroom', ROOM);
+      const viewer = await startParticipants({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
+      const first = await startParticipants({ ...room, publish: SMALL, subscribe: 0 }, 1, 'first');
+      await viewer.waitForSamples('first_key_frame');
+      const others = await startParticipants({ ...room, publish: SMALL, subscribe: 9 }, 6);
+      await others.waitForSamples('first_key_frame', 6 * 6);
+      expect(viewer.values('first_key_frame')).toHaveLength(1);
+      await first.leaveCleanly();
+      await viewer.waitForSamples('first_key_frame', 2);
+      await others.leaveCleanly();
+      await viewer.leaveCleanly();
+    },
+  );
+
+  it.skipIf(long.isMissing).each(['videoroom', 'audiobridge'])(
+    long.title('%s reports the active speaker, also across ICE restarts'),
+    async (plugin) => {
+      const crowd = await startParticipants(
+        { ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
+        2,
+      );
+      await crowd.waitForSamples('speaker_switch', 3);
+      await crowd.waitUntil('ICE has restarted', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
+      const before = crowd.sum('packets_received');
+      await crowd.waitUntil('audio continues', () => crowd.sum('packets_received') > before + 50);
+      await crowd.leaveCleanly();
+    },
+  );
+
+  it('Streaming plays a mountpoint', async () => {
+    const source = createSocket('udp4');
+    const packet = Buffer.from('806f00000000000000000001f8fffe', 'hex');
+    const playing = setInterval(() => {
+      packet.writeUInt16BE(packet.readUInt16BE(2) + 1, 2);
+      packet.writeUInt32BE(packet.readUInt16BE(2) * 960, 4);
+      source.send(Buffer.from(packet), MOUNTPOINT.audioPort, janus.host);
+    }, 20);
+    onTestFinished(() => {
+      clearInterval(playing);
+      source.close();
+    });
+    const crowd = await startParticipants({ ...at('streaming', MOUNTPOINT.id), subscribe: { only: 'audio' }, ice: { restartEvery: '1s' } });
+    await crowd.waitUntilJoined();
+    await crowd.waitUntil('ICE has restarted', () => crowd.sum('paths') >= 2);
+    await crowd.leaveCleanly();
+  });
+
+  it('janus-whep-server lets viewers watch a publisher', async () => {
+    const camera = await startParticipants({ ...at('videoroom', ROOM), publish: SMALL }, 1, 'camera');
+    await camera.waitUntil('the publisher is sending', () => camera.sum('packets_sent') > 20);
+    const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
+    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not built for this Node
+    // version.
+    const hooks = registerHooks({
+      resolve: (name, context, next) =>
+        name === 'unix-dgram' ? { url: 'data:text/javascript,export let createSocket', shortCircuit: true } : next(name, context),
+    });
+    onTestFinished(() => hooks.deregister());
+    const app = require('express')();
+    const whep = new (require('janus-whep-server').JanusWhepServer)({
+      janus: { address: janus.url },
+      rest: { app, basePath: '/whep' },
+      debug: 'err',
+    });
+    await whep.start();
+    const server: Server = app.listen(0, janus.ownHost);
+    // Its destroy() leaves the connection open, which then reconnects forever.
+    onTestFinished(() => whep.janus.connection.close().then(() => server.close()));
+    await once(server, 'listening');
+    const feed = (await janus.handles<HandleInfo>())[0]?.plugin_specific.id;
+    const endpoint = whep.createEndpoint({ id: 'stage', plugin: 'videoroom', room: ROOM, feed, token: 'secret' });
+    const url = `http://${janus.ownHost}:${(server.address() as AddressInfo).port}/whep/endpoint/stage`;
+    const viewers = await startParticipants({ whep: { url, token: 'secret' }, ice: { trickle: true } }, 2, 'viewers', [`${janus.host}:*`]);
+    await viewers.waitForSamples('first_key_frame', 2);
+    await viewers.leaveCleanly();
+    expect(endpoint.countSubscribers()).toBe(0);
+    await camera.leaveCleanly();
+  });
+
+  it('reports a room that does not exist', async () => {
+    const crowd = await startParticipants(at('videoroom', 99));
+    await crowd.ended();
+    expect(crowd.failures).toEqual(['janus-426: join: No such room (99)']);
+  });
+
+  it("works with a trickling Janus, also with the manual's custom signaling, and both are dropped when it stops", async () => {
+    const other = await startJanus({ isTrickling: true });
+    onTestFinished(other.stop);
+    const crowds = [
+      await startParticipants({ janus: { url: other.url, plugin: 'videoroom', room: ROOM }, publish: SMALL, ice: { trickle: true } }, 2),
+      await startParticipants(behaviorOfManual('janus.plugin.echotest', { rooms: other.url }), 2),
+    ];
+    for (const crowd of crowds) await crowd.waitForSamples('first_key_frame', 2);
+    await other.stop();
+    for (const crowd of crowds) {
+      await crowd.ended();
+      expect([crowd.joined(), crowd.causes()]).toEqual([0, ['closed-1006', 'closed-1006']]);
+    }
+  });
+});

@@ -1,0 +1,61 @@
+// Tests a new user's path in a real browser, by keyboard only: from an empty folder and a URL to the report of a run.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { launchChromium } from '../../support/web/chromium.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
+
+const need = needs('chromium');
+
+let kit: SwarmHarness;
+let browser: Browser;
+
+describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), () => {
+  beforeAll(async () => {
+    kit = await createSwarmHarness();
+    browser = await launchChromium();
+  }, PATIENCE_MS);
+  afterAll(async () => {
+    await browser?.close();
+    await kit.close();
+  });
+
+  it('goes from a URL to the report of its run by keyboard', { timeout: PATIENCE_MS * 2 }, async () => {
+    const console_ = kit.start('console', '--listen', '0');
+    await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
+    const page = await browser.newPage({ reducedMotion: 'reduce' });
+    page.setDefaultTimeout(PATIENCE_MS);
+    await page.goto(console_.out().split('\n')[0] ?? '');
+    await page.getByRole('heading', { name: 'Your first scenario' }).waitFor();
+    const typeInto = async (name: string, text: string): Promise<void> => {
+      await expect.poll(() => page.getByLabel(name, { exact: true }).evaluate((element) => element.matches(':focus'))).toBe(true);
+      await page.keyboard.press('Control+a');
+      await page.keyboard.type(text);
+    };
+    await typeInto('Address of your service', new URL(kit.target.url).host);
+    await page.keyboard.press('Enter');
+    await page.getByText('must begin with http://').waitFor();
+    await typeInto('Address of your service', `${kit.target.url}/api/meetings`);
+    await page.keyboard.press('Tab');
+    await typeInto('Virtual users', '4');
+    await page.keyboard.press('Tab');
+    await typeInto('Minutes', '0.05');
+    await page.keyboard.press('Tab');
+    await typeInto('File', 'mine');
+    await page.keyboard.press('Enter');
+
+    const start = page.getByRole('button', { name: 'Start the run' });
+    await expect.poll(() => start.evaluate((element) => element.matches(':focus')), { timeout: PATIENCE_MS }).toBe(true);
+    expect(readFileSync(join(kit.folder, 'mine.yaml'), 'utf8')).toContain(kit.target.url);
+    await page.keyboard.press('Enter');
+    await page.getByText('The run is over').first().waitFor();
+    await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
+    expect(existsSync(join(kit.runFolder(), 'summary.json'))).toBe(true);
+    console_.child.kill('SIGINT');
+    expect(await console_.ended).toBe(0);
+  });
+});

@@ -1,0 +1,82 @@
+// Tests the effects of faults in a dedicated cgroup that is named like a systemd unit. A script mocks systemctl.
+
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
+import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
+import { isWritable } from '../../../node/faults/scout/cgroups.ts';
+import { findProcesses, readTextOrEmpty, softFileLimitOf, trySignal } from '../../../node/faults/scout/processes.ts';
+import { cpuSecondsOf } from '../../../tools/bench-helpers.ts';
+import { faultOf, inject, scoutFileOf } from '../../support/faults/fault-harness.ts';
+import { needFor } from '../../support/prerequisites.ts';
+import { until } from '../../support/until.ts';
+
+const unit = `quilt-test-${process.pid}.service`;
+const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
+const [cpu = '', memory = ''] = ['cpu', 'memory'].map((controller) => join('/sys/fs/cgroup', isUnified ? '' : controller, unit));
+const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'cgroups cannot be created here');
+
+describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
+  let folder: string;
+  let shell: ChildProcessWithoutNullStreams;
+  let hands: FaultExecutor;
+  const members = (): number[] => readTextOrEmpty(join(cpu, 'cgroup.procs')).split('\n').filter(Boolean).map(Number);
+
+  beforeAll(() => {
+    folder = mkdtempSync(join(tmpdir(), 'quilt-effects-'));
+    shell = spawn('sh');
+    for (const cgroup of new Set([cpu, memory])) {
+      mkdirSync(cgroup);
+      writeFileSync(join(cgroup, 'cgroup.procs'), String(shell.pid));
+    }
+    writeFileSync(join(memory, isUnified ? 'memory.max' : 'memory.limit_in_bytes'), '40000000');
+    const swap = join(memory, isUnified ? 'memory.swap.max' : 'memory.swappiness');
+    if (existsSync(swap)) writeFileSync(swap, '0');
+    writeFileSync(join(folder, 'systemctl'), '#!/bin/sh\necho $2 >> "$0.log"', { mode: 0o755 });
+    vi.stubEnv('PATH', `${folder}:${process.env.PATH}`);
+    hands = openHostFaultExecutor(scoutFileOf({ processes: { mixer: { unit } }, allow: { faults: 'all', processes: 'all' } }), folder);
+  });
+  afterAll(async () => {
+    await hands.close();
+    for (const each of findProcesses({ unit })) trySignal(each, 'SIGKILL');
+    await until('it is empty', () => members().length === 0);
+    for (const cgroup of new Set([cpu, memory])) rmdirSync(cgroup);
+    rmSync(folder, { recursive: true });
+    vi.unstubAllEnvs();
+  });
+
+  it('a CPU hog uses CPU time', async () => {
+    const playing = inject(hands, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
+    await playing.first;
+    const hog = members().find((pid) => pid !== shell.pid)!;
+    const before = cpuSecondsOf(hog);
+    await until('it has used CPU time', () => cpuSecondsOf(hog) > before + 0.3);
+    await playing.heal();
+    expect(members()).toEqual([shell.pid]);
+  });
+
+  it('a leak beyond the limit is killed, and the service is not', async () => {
+    const { last } = inject(hands, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('the OOM killer') });
+    expect(members()).toEqual([shell.pid]);
+  });
+
+  it('a child that inherited the descriptor limit is healed too', async () => {
+    const before = softFileLimitOf(shell.pid!);
+    const playing = inject(hands, faultOf('descriptors', { process: 'mixer', leave: 2 }));
+    await playing.first;
+    shell.stdin.write('sleep 200\n');
+    await until('it has a child', () => members().length === 2);
+    expect(members().map(softFileLimitOf)).toEqual([5, 5]);
+    await playing.heal();
+    expect(members().map(softFileLimitOf)).toEqual([before, before]);
+  });
+
+  it('a restart goes through systemctl', async () => {
+    expect(await inject(hands, faultOf('restart', 'mixer', 10)).last).toEqual({ is: 'healed' });
+    expect(readTextOrEmpty(join(folder, 'systemctl.log'))).toBe('is-active\nshow\nstop\nreset-failed\nstart\nis-active\nis-active\n');
+  });
+});

@@ -1,0 +1,104 @@
+// Tests the h323 endpoint type and the embedded target against an independent stack, that of Asterisk. Every pair of
+// procedures is tested in both directions, and verified by the PIN that Asterisk reads and by the echo. DTMF is sent
+// over H.245, because this Asterisk does not read RFC 4733 in H.323 calls, not even its own.
+
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { startTarget } from '../../../node/target/target.ts';
+import { type AsteriskInit, NUMBERS, needsAsterisk, startAsterisk } from '../../support/peers/asterisk.ts';
+import { freePort, isTcpPortListening } from '../../support/peers/ports.ts';
+import { counterOf, rateOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
+
+const BOTH = [true, false];
+const OURS = BOTH.flatMap((fastConnect) => BOTH.flatMap((tunnelling) => BOTH.map((earlyH245) => ({ fastConnect, tunnelling, earlyH245 }))));
+const THEIRS = BOTH.flatMap((isFast) => BOTH.map((isTunnelling) => [`faststart=${isFast}`, `h245tunneling=${isTunnelling}`]));
+const PATIENTLY = { timeout: 30_000 };
+const LEAVE = { leave: true };
+
+async function serve(init?: AsteriskInit) {
+  const asterisk = await startAsterisk(init);
+  onTestFinished(asterisk.stop);
+  return asterisk;
+}
+
+/** Runs one endpoint and one call for each behavior. */
+async function run(server: string, behaviors: readonly object[]) {
+  const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
+  const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
+  const groups = Object.fromEntries(behaviors.map((own, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...own } }]));
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
+  onTestFinished(() => lab.close());
+  // A callee stays to wait for the next call, so the run is not awaited.
+  void lab.runAll();
+  await expect.poll(() => rateOf(lab.metric('h323_call_failed')).total, PATIENTLY).toBe(behaviors.length);
+  return {
+    causes: lab.errors().map(({ cause }) => cause),
+    samples: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)).count,
+    sum: (name: string) => counterOf(lab.metric(`h323_${name}`)),
+  };
+}
+
+const need = needsAsterisk();
+
+describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () => {
+  it.each(THEIRS)('with %s and %s calls and is called under every procedure', async (...settings) => {
+    const ports = new Set<number>();
+    while (ports.size < OURS.length) ports.add(await freePort());
+    const peerPorts = [...ports];
+    const asterisk = await serve({ settings, peerPorts });
+    const behaviors = OURS.flatMap((procedures, index) => [
+      { ...procedures, call: NUMBERS.pin },
+      { ...procedures, listenPort: peerPorts[index], answer: { after: '200ms' } },
+    ]);
+    const pins = behaviors.map((_, index) => `${10 + index}*`);
+    const steps = [{ roundTrip: true }, { talk: '2s' }, LEAVE];
+    const running = run(
+      asterisk.server,
+      behaviors.map((each, index) => ({ ...each, pin: { digits: `${pins[index]}#`, after: '1s' }, do: steps })),
+    );
+    await expect.poll(() => peerPorts.every(isTcpPortListening), PATIENTLY).toBe(true);
+    for (const port of peerPorts) await asterisk.call(port, '1', NUMBERS.pin);
+    const { causes, samples, sum } = await running;
+    expect(causes).toEqual([]);
+    expect(asterisk.pins().sort()).toEqual(pins);
+    for (const method of ['TCS', 'round-trip']) expect(samples('request_duration', { method }), method).toBe(pins.length);
+    expect([samples('rtp_first_packet'), sum('unexpected')]).toEqual([pins.length, 0]);
+  });
+
+  it('reads a PIN in early media, and then answers', async () => {
+    const { server, pins } = await serve();
+    const { causes, samples } = await run(server, [{ call: NUMBERS.earlyPin, pin: { digits: '4711#', early: true } }]);
+    expect([causes, pins(), samples('early_media'), samples('call_setup')]).toEqual([[], ['4711'], 1, 1]);
+  });
+
+  it('sends unnegotiated DTMF events, and can be put on hold', async () => {
+    const { server } = await serve();
+    const { causes, samples, sum } = await run(server, [{ call: NUMBERS.pressing, do: [{ talk: '4s' }, { hold: '200ms' }, LEAVE] }]);
+    expect([causes, ...['hold', 'resume'].map((method) => samples('request_duration', { method }))]).toEqual([[], 1, 1]);
+    // Three digits are at least 15 packets. One audio packet can arrive after the call has been released.
+    expect(sum('rtp_rejected')).toBeLessThan(15);
+    expect(samples('mos')).toBeGreaterThan(0);
+  });
+
+  it.each([
+    ['busy', { call: NUMBERS.busy }],
+    ['unavailable', { call: NUMBERS.congestion }],
+    ['ended-no-common-codec', { call: NUMBERS.echo, media: { audio: { codec: 'G722' } } }],
+  ])('is the cause of %s', async (cause, behavior) => {
+    const { server } = await serve();
+    expect((await run(server, [behavior])).causes).toEqual([cause]);
+  });
+
+  it.each([
+    ['rfc2833', { event: 3, input: 0 }],
+    ['h245signal', { event: 0, input: 3 }],
+    ['h245alphanumeric', { event: 0, input: 3 }],
+    ['q931keypad', { event: 0, input: 3 }],
+  ])('calls the embedded target, which reads its DTMF by %s', async (mode, digits) => {
+    const h323Port = await freePort();
+    const target = await startTarget({ h323Port });
+    onTestFinished(async () => void (await target.stop()));
+    const asterisk = await serve({ settings: [`dtmfmode=${mode}`], peerPorts: [h323Port] });
+    await asterisk.call(h323Port, 'echo', NUMBERS.pressing);
+    await expect.poll(() => target.stats().h323?.digits, PATIENTLY).toEqual(digits);
+  });
+});

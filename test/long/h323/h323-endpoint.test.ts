@@ -1,0 +1,101 @@
+// Tests the h323 endpoint type in a real worker host, against the embedded target's bridge and gatekeeper and against
+// itself: the steps under each procedure, every codec, incoming calls, and the error causes for failures of the target.
+
+import { expect, it, onTestFinished } from 'vitest';
+import { startTarget } from '../../../node/target/target.ts';
+import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
+
+const LEAVE = { leave: true };
+const group = (behavior: object, shape: object[] = [{ step: 1, for: '20s' }]) => ({
+  type: 'h323',
+  load: { endpoints: 2, shape },
+  behavior,
+});
+
+async function serve(settings: Parameters<typeof startTarget>[0] = {}) {
+  const target = await startTarget({ h323Port: 0, gatekeeperPort: 0, sipAnswerDelayMs: 5, ...settings });
+  onTestFinished(async () => void (await target.stop()));
+  return { target, server: `h323:127.0.0.1:${target.h323Port}`, register: { gatekeeper: `127.0.0.1:${target.gatekeeperPort}` } };
+}
+
+async function run(groups: object) {
+  const lab = await startWorkerHarness({ scenario: JSON.stringify({ name: 'rooms', groups }), targets: ['127.0.0.1:*'] });
+  onTestFinished(() => lab.close());
+  await lab.runAll();
+  return {
+    causes: [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))],
+    samples: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)).count,
+    trend: (name: string, tags = {}) => trendOf(lab.metric(`h323_${name}`, tags)),
+    sum: (name: string, tags = {}) => counterOf(lab.metric(`h323_${name}`, tags)),
+  };
+}
+
+it.each([
+  ['PCMA', 'H264', 'rfc4733', {}],
+  ['G7221', 'H263', 'h245', { fastConnect: false }],
+  ['G722', 'H264', 'rfc4733', { fastConnect: false, tunnelling: false }],
+  ['opus', 'H264', 'h245', { earlyH245: true }],
+])('runs every step with %s, %s, DTMF by %s and %j', async (audio, video, dtmf, procedures) => {
+  const { target, server } = await serve();
+  const media = { audio: { codec: audio }, video: { codec: video }, content: 'video-150k', dtmf };
+  const steps = [{ roundTrip: true }, { content: '300ms' }, { dtmf: '1#' }, { mute: '50ms' }, { hold: '50ms' }, { talk: '1200ms' }, LEAVE];
+  const { causes, samples, sum } = await run({ rooms: group({ server, call: 'echo', media, do: steps, ...procedures }) });
+  expect(causes).toEqual([]);
+  expect(samples('rtp_first_packet', { media: 'video' })).toBe(1);
+  expect(samples('mos')).toBeGreaterThanOrEqual(1);
+  expect(['round-trip', 'content', 'content-end', 'hold', 'resume'].map((method) => samples('request_duration', { method }))).toEqual([
+    1, 1, 1, 1, 1,
+  ]);
+  expect(sum('rtp_packets_sent', { media: 'content' })).toBeGreaterThan(0);
+  expect(target.stats().h323?.digits).toEqual(dtmf === 'h245' ? { event: 0, input: 2 } : { event: 2, input: 0 });
+});
+
+it.each(['direct', 'routed'] as const)(
+  "rooms call each other through a gatekeeper (%s), and one receives the other's presentation",
+  async (mode) => {
+    const { server, register } = await serve({ gatekeeperMode: mode, gatekeeperAuth: 'on' });
+    const both = { server, register, auth: { password: 'secret' }, fastConnect: false };
+    const media = (codec: string) => ({ audio: { codec, accept: ['PCMU', 'opus'] }, content: 'video-150k' });
+    const steps = [{ content: '600ms' }, { content: '600ms' }, LEAVE];
+    const { causes, samples } = await run({
+      answering: group({ ...both, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
+      calling: group({ ...both, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
+        { step: 0, for: '1s' },
+        { step: 2, for: '4s' },
+      ]),
+    });
+    expect(causes).toEqual([]);
+    expect([samples('register_duration'), samples('mos'), samples('rtp_first_packet', { media: 'content' })]).toEqual([4, 4, 4]);
+  },
+);
+
+it('an endpoint held by an empty capability set records no loss', async () => {
+  const { server, register } = await serve();
+  const both = { server, register, media: { video: 'video-150k' } };
+  const { causes, trend } = await run({
+    answering: group({ ...both, from: '7${endpoint.index}' }, [{ step: 2, for: '8s' }]),
+    calling: group({ ...both, call: '7${endpoint.index}', do: [{ talk: '1500ms' }, { hold: '3s' }, { talk: '500ms' }, LEAVE] }, [
+      { step: 0, for: '1s' },
+      { step: 2, for: '7s' },
+    ]),
+  });
+  expect(causes).toEqual([]);
+  expect(trend('rtp_bitrate', { media: 'audio' }).min).toBeGreaterThan(0.7);
+});
+
+it.each([
+  ['not-found', {}, { call: 'nobody' }],
+  ['dropped', { sipDropAfterMs: 50 }, {}],
+  ['no-answer', { sipAnswerDelayMs: 10_000 }, { answerTimeout: '300ms' }],
+  ['register-auth-rejected', { gatekeeperAuth: 'on' }, { auth: { password: 'wrong' } }],
+] as const)('%s is a target error', async (cause, settings, behavior) => {
+  const { server, register } = await serve(settings);
+  const { causes } = await run({ rooms: group({ server, call: 'echo', ...('auth' in behavior && { register }), ...behavior }) });
+  expect(causes).toEqual([`target ${cause}`]);
+});
+
+it('a listenPort that is in use is a generator error', async () => {
+  const { server, target } = await serve();
+  const { causes } = await run({ rooms: group({ server, listenPort: target.h323Port }) });
+  expect(causes).toEqual(['generator listen-port']);
+});

@@ -1,0 +1,39 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+
+const released = resolve(import.meta.dirname, '../../golden/released');
+const entry = resolve(import.meta.dirname, '../../../node/main.ts');
+
+let cwd = '';
+beforeEach(() => {
+  cwd = mkdtempSync(join(tmpdir(), 'quilt-report-verb-'));
+  cpSync(join(released, readdirSync(released)[0]!), cwd, { recursive: true });
+});
+afterEach(() => rmSync(cwd, { recursive: true, force: true }));
+
+const report = (...words: string[]) => spawnSync(process.execPath, [entry, 'report', ...words], { cwd, encoding: 'utf8' });
+const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
+
+it('writes the page into the run folder, with its annotations', () => {
+  expect(report('run', '--annotate', '3s=build <412>')).toMatchObject({ status: 0, stderr: 'written: run/report.html\n' });
+  expect(read('run/report.html')).toMatch(/build &[#\w]+;412/);
+});
+
+it('writes the page to the working directory when the run folder is not writable', () => {
+  mkdirSync(join(cwd, 'run/report.html'));
+  expect(report('run')).toMatchObject({ status: 0, stderr: 'written: report.html\n' });
+});
+
+it('writes only the requested outputs with --json', () => {
+  const { stdout } = report('dir:evidence', '--json', '--out', 'json=analysis.json');
+  expect(JSON.parse(read('analysis.json'))).toMatchObject({ analysisVersion: 1, summary: JSON.parse(stdout) });
+  expect(existsSync(join(cwd, 'report.html'))).toBe(false);
+});
+
+it.each(['--out=pdf=x', '--out=csv=nowhere/x', '--annotate=14:05=v2'])('rejects %s before reading the run', (flag) => {
+  expect(report('run', flag)).toMatchObject({ status: EXIT.badConfiguration, stdout: '' });
+});

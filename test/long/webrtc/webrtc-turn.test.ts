@@ -1,0 +1,26 @@
+// Tests that relays outlive coturn's allocation, channel, permission and nonce lifetimes, which are set to a few
+// seconds, and that the loss of the server is detected.
+
+import { expect, it, onTestFinished } from 'vitest';
+import { connect, exchange, LinkHarness } from '../../support/webrtc/link-harness.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
+
+const need = needs('turnserver');
+
+it.skipIf(need.isMissing)(need.title('relays are refreshed, and fail when the server stops'), { timeout: 90_000 }, async () => {
+  const coturn = await startCoturn('--max-allocate-lifetime=6', '--channel-lifetime=6', '--permission-lifetime=6', '--stale-nonce=4');
+  const lab = new LinkHarness();
+  onTestFinished(() => coturn.stop().then(() => lab.close()));
+  const over = (transport: string) =>
+    connect(lab, lab, {
+      offerer: { isRelayOnly: true, iceServers: [{ url: `turn:127.0.0.1:${coturn.port}?transport=${transport}`, ...TURN_USER }] },
+    });
+  const [udp, tcp] = [await over('udp'), await over('tcp')];
+  await lab.clock.until(lab.clock.nowMs() + 15_000);
+  await exchange(udp);
+  await exchange(tcp);
+  expect(coturn.output()).toContain('error 438');
+  await coturn.stop();
+  expect(await tcp[0].failed()).toMatchObject({ side: 'target', cause: 'turn-reset' });
+});

@@ -1,0 +1,92 @@
+// Injects the example of one fault type and prints the host state before, during and after. Runs as PID 1 in dedicated
+// network, mount and PID namespaces.
+//
+// The host provides what the examples refer to: a `mixer` process in its own cgroups under libfaketime, a disk at
+// /srv/recordings, a `switch-off` command and a peer in zone b. It also has unrelated firewall rules.
+
+import { execSync, spawn } from 'node:child_process';
+import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
+import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
+import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
+import { allPids, findProcesses, isStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
+import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-harness.ts';
+import { until } from '../until.ts';
+
+export interface FaultSandboxResult {
+  readonly outcomes: readonly FaultOutcome[];
+  readonly before: Record<string, unknown>;
+  readonly during: Record<string, unknown>;
+  readonly after: Record<string, unknown>;
+  readonly journal: readonly string[];
+}
+
+if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
+const [name = '', cgroup = ''] = process.argv.slice(2);
+const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8' });
+
+sh(`mount -t tmpfs -o size=32m stage /srv; cd /srv; mkdir recordings; truncate -s 16M disk; mkfs.ext4 -q disk; mount -o loop disk recordings
+  echo theirs > recordings/call.wav; echo +0 > clock; sync -f recordings
+  ip link set lo up; ip link add v0 type veth peer name v1; ip address add 10.77.0.1/24 dev v0; ip link set v0 up; ip link set v1 up
+  nft 'add table inet theirs; add chain inet theirs in { type filter hook input priority 0; }; add rule inet theirs in tcp dport 9 drop'`);
+
+const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
+const folders = (isUnified ? [''] : ['/cpu', '/memory', '/blkio']).map((controller) => `/sys/fs/cgroup${controller}${cgroup}`);
+const inCgroups = (pattern: string): string[] => folders.flatMap((folder) => globSync(`${folder}/${pattern}`).sort().map(readTextOrEmpty));
+const faked = `env LD_PRELOAD=${globSync('/usr/lib/*/faketime/libfaketime.so.1')[0]} FAKETIME_TIMESTAMP_FILE=/srv/clock FAKETIME_NO_CACHE=1`;
+sh('mount -t tmpfs stage /dev/shm');
+writeFileSync('/srv/start', `${folders.map((folder) => `echo $$ > ${folder}/cgroup.procs`).join('\n')}\nexec ${faked} sleep 600`);
+const mixer = { cgroup, start: ['sh', '/srv/start'], clockFile: '/srv/clock' };
+const commands = { 'switch-off': { run: ['touch', '/srv/recordings/off'], undo: ['rm', '-f', '/srv/recordings/off'] } };
+const allow = { faults: 'all', processes: 'all', ports: 'all', peers: 'all', paths: ['/srv'], commands };
+const executor = openHostFaultExecutor(scoutFileOf({ processes: { mixer }, allow }), '/srv/journal');
+const isUp = (): boolean => findProcesses({ comm: 'sleep' }).length > 0;
+
+const state = () => ({
+  rules: sh('nft -a list ruleset; tc -d qdisc show; ip -4 route'),
+  files: readdirSync('/srv/recordings'),
+  isFull: sh('stat -f -c %a /srv/recordings') === '0\n',
+  offset: readTextOrEmpty('/srv/clock'),
+  hoursAhead: Math.abs(Math.round(Number(sh(`echo $(($(${faked} date +%s) - $(date +%s)))`)) / 3600)),
+  throttles: inCgroups('{io.max,blkio.throttle.*_device}'),
+  members: inCgroups('cgroup.procs').map((pids) => pids.split('\n').length - 1),
+  mixers: findProcesses(mixer).map((each) => [
+    isStopped(each),
+    readTextOrEmpty(`/proc/${each.pid}/limits`),
+    readTextOrEmpty(`/proc/${each.pid}/oom_score_adj`),
+  ]),
+});
+const processes = (): string[] => allPids().flatMap((pid) => readTextOrEmpty(`/proc/${pid}/cmdline`) || []);
+
+async function runFault(): Promise<FaultSandboxResult> {
+  const type = (await loadFaultTypes()).get(name);
+  const startMixer = () => spawn('sh', ['/srv/start'], { stdio: 'ignore' }).unref();
+  startMixer();
+  await until('the mixer runs', () => isUp() && readTextOrEmpty(`/proc/${findProcesses(mixer)[0]?.pid}/stat`).includes(') S '));
+  const before = { ...state(), processes: processes() };
+  const baseline = JSON.stringify(state());
+  const isInstantaneous = type?.isInstantaneous?.(type.options.parse(type.example)) === true;
+  const injection = inject(executor, faultOf(name, type?.example, isInstantaneous ? 0 : LONG_MS));
+  const first = await injection.first;
+  let during = state();
+  await until('the fault takes effect', () => {
+    during = state();
+    return first.is !== 'applied' || JSON.stringify(during) !== baseline;
+  });
+  const last = await injection.heal();
+  await executor.close();
+  // Restart the process, as its supervisor would.
+  if (isInstantaneous && !isUp()) startMixer();
+  await until('the mixer runs', isUp);
+  return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*') };
+}
+
+for (const folder of folders) mkdirSync(folder);
+try {
+  process.stdout.write(JSON.stringify(await runFault()));
+} finally {
+  await executor.close();
+  for (const each of findProcesses(mixer)) trySignal(each, 'SIGKILL');
+  await until('the cgroups are empty', () => inCgroups('cgroup.procs').join('') === '');
+  for (const folder of folders) rmdirSync(folder);
+}

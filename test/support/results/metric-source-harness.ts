@@ -1,0 +1,141 @@
+// Mock metric sources on loopback. Each has one host, web-1, with one sample at SAMPLE_MS into the run, on a clock that
+// may be skewed. They validate requests against the published documentation: Prometheus's "HTTP API"; Sensu Go's
+// "core/v2/events" and "API: pagination"; New Relic's "NerdGraph tutorial: NRQL" and "Query your change tracking data".
+
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { onTestFinished } from 'vitest';
+import { chooseSources, type SourceEntry } from '../../../node/results/sources/shared/source-config.ts';
+import { type PullComponents, pullSource } from '../../../node/results/sources/shared/pull.ts';
+import { loadMetricSources } from '../../../node/runtime/registry/metric-registry.ts';
+
+export const T0_MS = Date.UTC(2026, 0, 31, 12);
+export const RUN = { fromMs: T0_MS, toMs: T0_MS + 60_000 };
+export const SAMPLE_MS = 20_000;
+export const KEY = 'key-of-the-lab';
+const NOW_MS = T0_MS + 3_600_500;
+
+export const pulledSources = (await loadMetricSources()).filter((source) => source.kind === 'pulled');
+
+export interface RecordedSourceRequest {
+  readonly url: URL;
+  readonly headers: IncomingMessage['headers'];
+  readonly body: string;
+}
+
+/** Returns the response body, or null for a request that violates the documentation. `atS` is the time of the sample. */
+type Api = (asked: RecordedSourceRequest, atS: number, nowS: number) => unknown;
+
+export const nerdGraphRows = (results: unknown[]): unknown => ({ data: { actor: { account: { nrql: { results } } } } });
+
+export const sensuEvent = (host: string, history: unknown[], points: unknown[] | null = null): unknown => ({
+  entity: { entity_class: 'agent', metadata: { name: host, namespace: 'default' } },
+  check: { interval: 10, history, metadata: { name: 'check-cpu', namespace: 'default' } },
+  metrics: { handlers: null, points },
+});
+
+export const APIS: Readonly<Record<string, Api>> = {
+  prometheus({ url, headers, body }, atS, nowS) {
+    if (headers.authorization !== `Bearer ${KEY}`) return null;
+    if (url.pathname === '/api/v1/query')
+      return { status: 'success', data: { resultType: 'vector', result: [{ metric: {}, value: [nowS, '1'] }] } };
+    // Prometheus scrapes every 15 s, so a rate appears 15 s later.
+    const shownS = body.includes('irate') ? atS + 15 : atS;
+    const samples = [
+      [shownS, '0.5'],
+      [shownS + 1, 'NaN'],
+    ];
+    const result = [{ metric: { instance: 'web-1' }, values: body.includes('idelta') ? [[atS, '15.002']] : samples }];
+    return url.pathname === '/api/v1/query_range' ? { status: 'success', data: { resultType: 'matrix', result } } : null;
+  },
+  sensu({ url, headers }, atS) {
+    if (headers.authorization !== `Key ${KEY}` || url.pathname !== '/api/core/v2/namespaces/default/events') return null;
+    return [sensuEvent('web-1', [{ status: 0, executed: atS }])];
+  },
+  newrelic({ url, headers, body }, atS) {
+    if (headers['api-key'] !== KEY || headers['content-type'] !== 'application/json' || url.pathname !== '/graphql') return null;
+    const { account, nrql } = JSON.parse(body).variables;
+    if (account !== 42) return { data: { actor: { account: null } }, errors: [{ message: 'Access denied' }] };
+    if (nrql.includes('Deployment')) return nerdGraphRows([{ timestamp: atS * 1000, 'entity.name': 'shop', version: '1.2' }]);
+    if (!nrql.includes('TIMESERIES')) return nerdGraphRows([{ count: 12 }]);
+    return nerdGraphRows([{ facet: 'web-1', hostname: 'web-1', beginTimeSeconds: atS - 5, endTimeSeconds: atS + 5, result: 0.5 }]);
+  },
+};
+
+const atopText = (atS: number): string =>
+  [
+    'RESET',
+    `CPU web-1 ${atS - 1} 2026/01/31 12:00:19 9000 100 2 1 1 0 1 0 0 0 0 0 4490 100 0 0`,
+    'SEP',
+    ...Object.entries({
+      CPU: '100 2 40 150 0 140 20 0 10 40 0 4490 100 0 0',
+      CPL: '2 6.29 15.47 12.39 6948 2392',
+      MEM: '4096 1000 100 200 50 80 5 60 0 10 0 0 2097152 0 0 0 0 0 73 5 4228',
+      DSK: 'vda 500 0 0 0 0 4 4864 0 0.25',
+      NET: 'eth0 3 1000 4 2000 0 0',
+    }).map(([label, fields]) => `${label} web-1 ${atS + 1} 2026/01/31 12:00:21 2 ${fields}`),
+    'SEP',
+    `CPU web-1 ${atS + 3} 2026/01/31 12:00:23 2 100 2 4`,
+  ].join('\n');
+
+export function scratchFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-sources-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+export interface SourceHarnessInit {
+  readonly aheadMs?: number;
+  /** Intercepts a request. The mock responds only if this returns false. `count` starts at 1. */
+  readonly instead?: (response: ServerResponse, count: number, asked: RecordedSourceRequest) => unknown;
+}
+
+/** Starts a mock source. Retry delays elapse immediately, and the deadline expires when `endTime` is called. */
+export async function openSourceHarness(name: string, { aheadMs = 0, instead = () => false }: SourceHarnessInit = {}) {
+  const atS = (T0_MS + SAMPLE_MS + aheadMs) / 1000;
+  const asked: RecordedSourceRequest[] = [];
+  const server = createServer(async (request, response) => {
+    const one = { url: new URL(request.url!, origin), headers: request.headers, body: await text(request) };
+    response.setHeader('date', new Date(NOW_MS + aheadMs).toUTCString());
+    if (instead(response, asked.push(one), one) !== false) return;
+    const json = APIS[name]!(one, atS, (NOW_MS + aheadMs) / 1000);
+    response.writeHead(json === null ? 400 : 200).end(JSON.stringify(json));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const log = join(scratchFolder(), 'atop.txt');
+  writeFileSync(log, atopText(atS));
+  const from = { atop: log, newrelic: '42' }[name] ?? origin;
+  const variables: Record<string, string> = {
+    PROMETHEUS_TOKEN: KEY,
+    SENSU_API_KEY: KEY,
+    NEW_RELIC_API_KEY: KEY,
+    NEW_RELIC_NERDGRAPH_URL: `${origin}/graphql`,
+  };
+  const waitsMs: number[] = [];
+  let deadline = (): void => {};
+  const components: PullComponents = {
+    variable: (variable) => variables[variable],
+    wallNowMs: () => NOW_MS,
+    after(ms, callback) {
+      if (ms >= 60_000) deadline = callback;
+      else {
+        waitsMs.push(ms);
+        callback();
+      }
+      return () => {};
+    },
+  };
+  const pull = (entry: Partial<SourceEntry> = {}, run = RUN) => {
+    const chosen = chooseSources([{ source: name, from, ...entry }], pulledSources, components.variable);
+    if (!chosen.ok) throw new Error(chosen.problems[0]?.message);
+    return pullSource(chosen.value[0]!, run, components);
+  };
+  return { from, asked, waitsMs, pull, endTime: () => deadline() };
+}

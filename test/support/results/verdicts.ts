@@ -1,0 +1,60 @@
+// Assertions about how a real run ended. On a busy test machine a correct run can be tainted (exit 116). That exit code
+// also stands for generator errors, missing windows and missing load, and it outranks a failed threshold, so a test
+// accepts it only after it has read the reasons of the verdict.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { EXIT } from '../../../node/base/errors.ts';
+import type { Summary, Verdict } from '../../../node/results/schemas/summary-types.ts';
+
+/** The reason code for an overloaded generator. */
+const BUSY = 'tainted';
+
+/** The text of summary.json in a run folder; empty when the run wrote none. */
+export function summaryIn(runFolder: string): string {
+  const path = join(runFolder, 'summary.json');
+  return existsSync(path) ? readFileSync(path, 'utf8') : '';
+}
+
+/** `json` is a summary, possibly after other lines such as the ticket that `seed` prints. */
+function verdictOf(json: string, output: string): Verdict {
+  const start = json.search(/^\{/m);
+  if (start < 0) expect.fail(`The run produced no summary.\n${output}`);
+  return (JSON.parse(json.slice(start)) as Summary).verdict;
+}
+
+const decisiveCodes = ({ reasons }: Verdict): string[] => reasons.filter(({ level }) => level !== 'note').map(({ code }) => code);
+
+/**
+ * Asserts that a run has exactly these reasons apart from notes and a busy machine, and returns the exit code that it must
+ * have: `exitCode`, or 116 when the machine was busy. `output` is shown when the assertion fails.
+ */
+export function exitCodeFor(json: string, exitCode: number, reasons: readonly string[], output = ''): number {
+  const verdict = verdictOf(json, output);
+  const codes = decisiveCodes(verdict);
+  const explanation = [...verdict.reasons.map(({ code, message }) => `${code}: ${message}`), output].join('\n');
+  expect(
+    codes.filter((code) => code !== BUSY),
+    explanation,
+  ).toEqual(reasons);
+  const expected = codes[0] === BUSY ? EXIT.generatorOverloaded : exitCode;
+  expect(verdict.exitCode, explanation).toBe(expected);
+  return expected;
+}
+
+/** Asserts that a run passed, or that a busy machine is the only reason why it did not, and that `code` says the same. */
+export function expectPassed(code: unknown, json: string, output = ''): void {
+  expect(code, output).toBe(exitCodeFor(json, EXIT.pass, [], output));
+}
+
+/** The exit code of a comparison that exceeds its budget: 99, or 116 when a busy machine tainted one of the passing runs. */
+export function exitCodeOverBudget(jsons: readonly string[], output = ''): number {
+  const isBusy = jsons.map((json) => exitCodeFor(json, EXIT.pass, [], output)).includes(EXIT.generatorOverloaded);
+  return isBusy ? EXIT.generatorOverloaded : EXIT.thresholdFailed;
+}
+
+/** For a test that kills a large part of a short run: the load that no node ran until the takeover must taint the run. */
+export function expectLoadMissing(code: unknown, json: string, output = ''): void {
+  expect(code, output).toBe(exitCodeFor(json, EXIT.generatorOverloaded, ['load-missing'], output));
+}

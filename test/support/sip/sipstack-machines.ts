@@ -1,0 +1,118 @@
+// Runs one SIP transaction on a manual clock, over a path that only records what is sent. The transcript shows when
+// messages are sent, events are reported and the transaction is removed. Time advances in the 5 ms steps of the stack's
+// timer wheel.
+
+import { type ClientTransactionOwner, ClientTransactions } from '../../../node/protocols/sip/transaction/client-transactions.ts';
+import { defaultTimers } from '../../../node/protocols/sip/transaction/machine.ts';
+import { newRequest } from '../../../node/protocols/sip/outgoing-request.ts';
+import type { SipPath, SipPort } from '../../../node/protocols/sip/path.ts';
+import { type ServerTransactionOwner, ServerTransactions } from '../../../node/protocols/sip/transaction/server-transactions.ts';
+import { createSimClock } from './sipstack-harness.ts';
+import { brief, parsedRequest, parsedResponse, peerRequest, replyText } from './sipstack-wire.ts';
+
+const STEP_MS = 5;
+
+export interface MachineInit {
+  readonly isReliable?: boolean;
+  /** Whether the path accepts messages for sending. */
+  readonly isSendable?: boolean;
+}
+
+function createScene({ isReliable = false, isSendable = true }: MachineInit) {
+  const clock = createSimClock();
+  const lines: string[] = [];
+  const note = (text: string): void => {
+    lines.push(`${String(clock.nowMs()).padStart(6)} ${text}`);
+  };
+  const path: SipPath = {
+    transport: isReliable ? 'tcp' : 'udp',
+    isReliable,
+    via: `SIP/2.0/${isReliable ? 'TCP' : 'UDP'} 10.0.0.1:5060`,
+    remote: { host: '10.0.0.2', port: 5060 },
+    port: {} as SipPort,
+    isOpen: isSendable,
+    send(message) {
+      note(`sends ${brief(message.toString())}`);
+      return isSendable;
+    },
+  };
+  let size = 0;
+  const watch = (sizeNow: number): void => {
+    if (sizeNow < size) note('forgotten');
+    size = sizeNow;
+  };
+  const to = (atMs: number, sizeNow: () => number): void => {
+    while (clock.nowMs() < atMs) {
+      clock.runTo(Math.min(atMs, clock.nowMs() + STEP_MS));
+      watch(sizeNow());
+    }
+  };
+  const init = { clock, timers: defaultTimers, countMax: 10, count: (kind: string) => note(`counts ${kind}`) };
+  return { clock, lines, note, path, watch, to, init };
+}
+
+export function clientMachine(method: string, over: MachineInit = {}) {
+  const { clock, lines, note, path, watch, to, init } = createScene(over);
+  const clients = new ClientTransactions(init);
+  const owner: ClientTransactionOwner = {
+    onResponse: (_request, response) => note(`told ${response.status}`),
+    onNoResponse: (_request, cause, detail) => note(`told ${cause}: ${detail}`),
+  };
+  const text = peerRequest(method, { branch: 'z9hG4bK-1' });
+  const transaction = clients.start('z9hG4bK-1', text, path, owner, newRequest(method, 1, '', '', '', clock.nowMs()));
+  watch(clients.size);
+  return {
+    lines,
+    to: (atMs: number) => to(atMs, () => clients.size),
+    receive(status: number): void {
+      note(`gets ${status}`);
+      if (!clients.receive(parsedResponse(replyText(text, status)), clock.nowMs())) note('nobody waits for it');
+      watch(clients.size);
+    },
+    breakPath(): void {
+      note('connection breaks');
+      clients.pathLost(path, 'ECONNRESET');
+      watch(clients.size);
+    },
+    abandon(): void {
+      note('is given up');
+      if (transaction !== null) clients.abandon(transaction);
+      watch(clients.size);
+    },
+    size: () => clients.size,
+  };
+}
+
+export function serverMachine(method: string, over: MachineInit = {}) {
+  const { clock, lines, note, path, watch, to, init } = createScene(over);
+  const servers = new ServerTransactions(init);
+  const request = parsedRequest(peerRequest(method, { branch: 'z9hG4bK-1' }));
+  note(`gets ${method}`);
+  const transaction = servers.serve(request, path, path);
+  if (transaction === null) throw new Error('no room');
+  const owner: ServerTransactionOwner = { onAck: () => note('told ACK'), onNoAck: () => note('told: no ACK') };
+  transaction.owner = owner;
+  watch(servers.size);
+  const receive = (what: string): void => {
+    note(`gets ${what}`);
+    const known = servers.absorb(parsedRequest(peerRequest(what, { branch: 'z9hG4bK-1' })), clock.nowMs());
+    if (!known) note('belongs to no transaction');
+    watch(servers.size);
+  };
+  return {
+    lines,
+    to: (atMs: number) => to(atMs, () => servers.size),
+    /** Receives a retransmission of the request, or its ACK. */
+    receive,
+    respond(status: number): void {
+      note(`answers ${status}`);
+      servers.respond(transaction, { status, toTag: 'us' });
+      watch(servers.size);
+    },
+    repeat(): void {
+      note('repeats');
+      servers.retransmit(transaction);
+    },
+    size: () => servers.size,
+  };
+}

@@ -1,0 +1,16 @@
+// Finds the system's Node.js if it is too old to run the program, as is typical when quilt-swarm is installed on Debian
+// or a CI image.
+
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { isBare, machineFolders } from '../program-gate.ts';
+
+export function olderNode(): string | undefined {
+  for (const folder of isBare ? [] : machineFolders()) {
+    const path = join(folder, 'node');
+    const answer = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: 5000 });
+    const major = Number(/^v(\d+)/.exec(answer.stdout ?? '')?.[1]);
+    if (major >= 18 && major < 24) return path;
+  }
+  return undefined;
+}

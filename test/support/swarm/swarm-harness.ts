@@ -1,0 +1,176 @@
+// Harness for integration tests with real processes: the built program, the embedded target, `quilt-swarm` commands as
+// a user runs them, and status requests over the nodes' control sockets. All started processes are killed on close.
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { sendControlRequest, socketPathOf } from '../../../node/runtime/control.ts';
+import type { StatusView } from '../../../node/runtime/control-handler.ts';
+import { startTarget, type Target } from '../../../node/target/target.ts';
+import { builtProgram, linkProgram } from '../shared-build.ts';
+import { until } from '../until.ts';
+
+/** Timeout for operations that take seconds on an idle machine. */
+export const PATIENCE_MS = 90_000;
+
+export interface StartedCommand {
+  readonly child: ChildProcess;
+  readonly pid: number;
+  out(): string;
+  err(): string;
+  readonly ended: Promise<number>;
+}
+
+export interface SwarmHarness {
+  readonly folder: string;
+  /** Folder of the built program. It is shared between tests unless `hasOwnProgram` is set. */
+  readonly dist: string;
+  readonly target: Target;
+  /** Additional environment variables for commands started afterward. */
+  readonly environment: Record<string, string>;
+  /** Starts a command in the harness folder. */
+  start(...args: string[]): StartedCommand;
+  /** Starts a command and waits for it to exit. */
+  run(...args: string[]): Promise<StartedCommand & { readonly code: number }>;
+  /** Writes a scenario that ramps up for `rampS` and holds for `holdS`, and returns its path. */
+  scenario(name: string, parts: ScenarioParts): string;
+  /** Returns the newest run folder. */
+  runFolder(): string;
+  /**
+   * Returns the status of the node with this data folder, or null if it does not respond. With `merged`, the node
+   * returns the coordinator's view.
+   */
+  status(dataFolder: string, merged?: boolean): Promise<StatusView | null>;
+  untilStatus(dataFolder: string, what: string, holds: (status: StatusView) => boolean, merged?: boolean): Promise<StatusView>;
+  pidOf(dataFolder: string): number;
+  /** Returns the command lines of the processes that belong to this harness. */
+  processes(): string[];
+  close(): Promise<void>;
+}
+
+export interface ScenarioParts {
+  readonly endpoints?: number;
+  readonly rampS?: number;
+  readonly holdS: number;
+  readonly threshold?: string;
+  /** Target URL to use instead of the embedded target. */
+  readonly url?: string;
+}
+
+export const seedFolder = (runFolder: string): string => join(runFolder, 'nodes', 'seed');
+export const nodeFolder = (runFolder: string, index: number): string => join(runFolder, 'nodes', `node-${index}`);
+
+function scenarioText(name: string, url: string, { endpoints = 12, rampS = 1, holdS, threshold = 'rate<0.01' }: ScenarioParts): string {
+  return `name: ${name}
+targets:
+  api: ${url}
+groups:
+  callers:
+    type: http
+    load:
+      endpoints: ${endpoints}
+      shape:
+        - { ramp: 100%, over: ${rampS}s }
+        - { hold: ${holdS}s }
+    behavior:
+      baseUrl: \${targets.api}
+      think: 200ms
+      requests:
+        - { name: list, url: /api/meetings }
+thresholds:
+  http_req_failed: ${threshold}
+shards:
+  endpoints: 2
+gracefulStop: 2s
+deadline: ${holdS < 120 ? 2 : 5}m
+`;
+}
+
+/** Environment variable set for every started process, so that it can be found regardless of its name. */
+const KIT_VARIABLE = 'QUILT_TEST_KIT';
+
+/** Returns the processes started by the harness with this folder, or with the folder in their command line. */
+function processesWith(mark: string): string[] {
+  const found: string[] = [];
+  for (const name of readdirSync('/proc')) {
+    if (!/^\d+$/.test(name) || Number(name) === process.pid) continue;
+    try {
+      const commandLine = readFileSync(join('/proc', name, 'cmdline'), 'utf8')
+        .replaceAll('\0', ' ')
+        .trim();
+      const isOurs =
+        commandLine.includes(mark) || readFileSync(join('/proc', name, 'environ'), 'utf8').includes(`${KIT_VARIABLE}=${mark}\0`);
+      if (isOurs && commandLine !== '') found.push(`${name} ${commandLine}`);
+    } catch {
+      // The process has exited.
+    }
+  }
+  return found;
+}
+
+/** With `hasOwnProgram`, the harness uses a copy of the program that the test may modify. */
+export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promise<SwarmHarness> {
+  const folder = mkdtempSync(join(tmpdir(), 'quilt-kit-'));
+  const bundle = hasOwnProgram ? join(folder, 'dist', 'quilt-swarm.mjs') : await builtProgram();
+  const dist = dirname(bundle);
+  if (hasOwnProgram) await linkProgram(dist, { hasPage: true });
+  const target = await startTarget({});
+  const children: ChildProcess[] = [];
+  const kit: SwarmHarness = {
+    folder,
+    dist,
+    target,
+    environment: { [KIT_VARIABLE]: folder },
+    start(...args) {
+      const env = { ...process.env, ...kit.environment };
+      const child = spawn(process.execPath, [bundle, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
+      children.push(child);
+      const text = { out: '', err: '' };
+      child.stdout.on('data', (chunk) => (text.out += chunk));
+      child.stderr.on('data', (chunk) => (text.err += chunk));
+      const ended = new Promise<number>((resolve) => child.once('close', (code, signal) => resolve(signal === null ? (code ?? -1) : -1)));
+      return { child, pid: child.pid ?? -1, out: () => text.out, err: () => text.err, ended };
+    },
+    async run(...args) {
+      const ran = kit.start(...args);
+      return { ...ran, code: await ran.ended };
+    },
+    scenario(name, parts) {
+      const path = join(folder, `${name}.yaml`);
+      writeFileSync(path, scenarioText(name, parts.url ?? target.url, parts));
+      return path;
+    },
+    runFolder() {
+      const names = readdirSync(join(folder, 'runs')).filter((name) => name !== 'latest');
+      return join(folder, 'runs', names.sort().at(-1) ?? '');
+    },
+    async status(dataFolder, merged = false) {
+      const answer = await sendControlRequest(socketPathOf(dataFolder), { ask: 'status', direct: !merged });
+      return answer.ok && answer.value.ok ? (answer.value.value as StatusView) : null;
+    },
+    async untilStatus(dataFolder, what, holds, merged) {
+      let last: StatusView | null = null;
+      await until(
+        what,
+        async () => {
+          last = await kit.status(dataFolder, merged);
+          return last !== null && holds(last);
+        },
+        PATIENCE_MS,
+      ).catch((error) => {
+        throw new Error(`${error.message}; the last status was ${JSON.stringify(last)}`);
+      });
+      return last as unknown as StatusView;
+    },
+    pidOf: (dataFolder) => Number(readFileSync(join(dataFolder, 'pid'), 'utf8')),
+    processes: () => processesWith(folder),
+    async close() {
+      for (const child of children) child.kill('SIGKILL');
+      await target.stop();
+      for (const line of processesWith(folder)) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
+      rmSync(folder, { recursive: true, force: true });
+    },
+  };
+  return kit;
+}

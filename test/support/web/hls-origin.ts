@@ -1,0 +1,90 @@
+// Runs a complete viewer, including its HTTP client, against an origin implemented as a function. Uses a manual clock
+// and no sockets.
+
+import type { IncomingHttpHeaders } from 'node:http';
+import { vi } from 'vitest';
+import { z } from 'zod';
+import { createRng } from '../../../node/base/rng.ts';
+import type { EndpointContext } from '../../../node/api/endpoint.ts';
+import { createHlsSeries } from '../../../node/protocols/hls/metrics.ts';
+import { streamFields } from '../../../node/protocols/hls/options.ts';
+import { HlsViewerGroup, PlaybackSession } from '../../../node/protocols/hls/playback-session.ts';
+import type { RequestDispatcher } from '../../../node/protocols/http/exchange.ts';
+import { loadConnectionSettings } from '../../../node/protocols/http/transport/connection-settings.ts';
+import type { HttpRequest } from '../../../node/protocols/http/types.ts';
+import { ManualClock } from '../manual-clock.ts';
+
+interface OriginResponse {
+  readonly status?: number;
+  readonly body?: string | Buffer;
+  readonly headers?: IncomingHttpHeaders;
+  readonly afterMs?: number;
+}
+
+/** Returns a body, a status code or a full response. Undefined serves placeholder media. */
+export type MockHlsOrigin = (path: string, atS: number) => OriginResponse | string | number | undefined;
+
+const MEDIA = Buffer.alloc(100_000, 0x47);
+const optionsSchema = z.strictObject(streamFields);
+export type MockViewerOptions = Partial<z.input<typeof optionsSchema>>;
+
+export async function watch(origin: MockHlsOrigin, seconds: number, written: MockViewerOptions = {}) {
+  const clock = new ManualClock(0);
+  const asked: (HttpRequest & { readonly atS: number })[] = [];
+  const failures: string[] = [];
+  /** Recorded values by metric. For a rate, the values are the matching counts. */
+  const values: Record<string, number[]> = {};
+  const series = (name: string) => {
+    const list = values[name] ?? [];
+    values[name] = list;
+    const note = (value: number | boolean, times = 1): void => void list.push(Number(value) * times);
+    return { record: note, add: note, set: note };
+  };
+  const recorder = { trend: series, counter: series, rate: series, gauge: series };
+  const options = optionsSchema.parse({ url: 'http://origin.test/m.m3u8', ...written });
+  const link = loadConnectionSettings(options, () => Buffer.alloc(0));
+  const audience = new HlsViewerGroup({ options, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const dispatch: RequestDispatcher['dispatch'] = (request, exchange) => {
+    const atS = clock.nowMs() / 1000;
+    asked.push({ ...request, atS });
+    const result = origin(request.path, atS) ?? {};
+    const response: OriginResponse =
+      typeof result === 'string' ? { body: result } : typeof result === 'number' ? { status: result, body: '' } : result;
+    const { status = 200, body = MEDIA, headers = {}, afterMs = 10 } = response;
+    exchange.sent({ abort: () => {} });
+    clock.at(clock.nowMs() + afterMs, () => {
+      exchange.begin(status, () => headers);
+      exchange.take(typeof body === 'string' ? Buffer.from(body) : body);
+      exchange.end();
+    });
+  };
+  vi.spyOn(audience.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
+  // The deadline sweep uses its own interval timer.
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
+  const context = { values: {}, rng: createRng(1), fail, broken: fail, leaving: null as string | null };
+  const watching = new PlaybackSession(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
+  const running = watching.run(0, () => {});
+  for (let second = 0; second < seconds; second++) {
+    await clock.advance(1000);
+    vi.advanceTimersToNextTimer();
+    audience.recordMetrics();
+  }
+  context.leaving = 'leave';
+  watching.leave();
+  const end = await running;
+  await audience.transport.close();
+  vi.useRealTimers();
+  return {
+    end,
+    asked,
+    failures,
+    causes: [...new Set(failures.map((failure) => failure.split(':')[0]))],
+    paths: (pattern: RegExp) => asked.map(({ path }) => path).filter((path) => pattern.test(path)),
+    secondsOf: (metric: string) => (values[metric] ?? []).map((ms) => Math.round(ms / 1000)),
+    stoodS: Math.round((values.hls_stalled ?? []).reduce((sum, ms) => sum + ms, 0) / 1000),
+  };
+}
+
+/** Expands a one-line playlist: `|` is a line break and `~` is `#EXT-X-`. */
+export const playlist = (text: string): string => `#EXTM3U\n${text.replaceAll('|', '\n').replaceAll('~', '#EXT-X-')}\n`;

@@ -1,0 +1,71 @@
+// Runs one of our HLS viewers against a stream, outside a run. The result has the same form as that of the browser
+// player in hls-player.ts, so the two can be compared.
+
+import { z } from 'zod';
+import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { createRng } from '../../../../node/base/rng.ts';
+import type { EndpointContext } from '../../../../node/api/endpoint.ts';
+import { createHlsSeries } from '../../../../node/protocols/hls/metrics.ts';
+import { streamFields } from '../../../../node/protocols/hls/options.ts';
+import { HlsViewerGroup, PlaybackSession } from '../../../../node/protocols/hls/playback-session.ts';
+import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
+import type { Recorder, Tags } from '../../../../node/stats/stats-types.ts';
+import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+
+export interface ViewerPlayback {
+  firstFrameMs: number | null;
+  readonly stallsMs: number[];
+  /** Bit rate of each segment, in bit/s. */
+  readonly rates: number[];
+  /** Latency at the last sample. */
+  latencyMs: number | null;
+  readonly failures: string[];
+}
+
+const optionsSchema = z.strictObject(streamFields);
+
+export async function watchHls(
+  options: z.input<typeof optionsSchema>,
+  seconds: number,
+  isEnough = (_: ViewerPlayback): boolean => false,
+): Promise<ViewerPlayback> {
+  const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: (error) => void seen.failures.push(String(error)) });
+  const seen: ViewerPlayback = { firstFrameMs: null, stallsMs: [], rates: [], latencyMs: null, failures: [] };
+  const series = (name: string, tags?: Tags) => {
+    const note = (value: number | boolean): void => {
+      if (name === 'hls_first_frame') seen.firstFrameMs = Number(value);
+      if (name === 'hls_stall_duration') seen.stallsMs.push(Number(value));
+      if (name === 'hls_bitrate') seen.rates.push(Number(value));
+      if (name === 'hls_latency') seen.latencyMs = Number(value);
+      if (name === 'hls_errors') seen.failures.push(String(tags?.cause));
+    };
+    return { record: note, add: note, set: note };
+  };
+  const recorder: Recorder = { trend: series, counter: series, rate: series, gauge: series };
+  const parsed = optionsSchema.parse(options);
+  const link = loadConnectionSettings(parsed, () => Buffer.alloc(0));
+  const audience = new HlsViewerGroup({ options: parsed, series: createHlsSeries(recorder), recorder, clock, admitTarget: () => {}, link });
+  const controller = new AbortController();
+  const fail = (cause: string, example: string): void => void seen.failures.push(`${cause}: ${example}`);
+  const { signal } = controller;
+  let reason: string | null = null;
+  const base = { values: {}, rng: createRng(1), signal, fail, broken: fail };
+  const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
+  const watching = new PlaybackSession(audience, { context, captured: {}, cookies: null });
+  const leave = (): void => {
+    reason = 'leave';
+    controller.abort('leave');
+    watching.leave();
+  };
+  const sampleTimer = setInterval(() => (isEnough(seen) ? leave() : audience.recordMetrics()), 200);
+  const leaving = setTimeout(leave, seconds * 1000);
+  try {
+    await watching.run(clock.nowMs(), () => {});
+  } finally {
+    clearInterval(sampleTimer);
+    clearTimeout(leaving);
+    await audience.transport.close();
+    clock.close();
+  }
+  return seen;
+}

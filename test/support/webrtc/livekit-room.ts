@@ -1,0 +1,303 @@
+// A mock LiveKit server with one room. It verifies tokens, handles the signaling for two peer connections, and forwards
+// audio, VP8 and data. It is as strict as the real server: tracks must be announced before they are sent, and a
+// participant is announced only after the data channels of its subscriber connection are open.
+// test/long/webrtc/webrtc-livekit.test.ts validates the mock against LiveKit's official client.
+
+import { createHmac } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import {
+  DataPacket,
+  ParticipantInfo,
+  ParticipantInfo_State,
+  SignalRequest,
+  SignalResponse,
+  SignalTarget,
+  TrackInfo,
+  TrackType,
+  VideoQuality,
+} from '@livekit/protocol';
+import { type WebSocket, WebSocketServer } from 'ws';
+import { wallNowMs } from '../../../node/adapters/clock.ts';
+import type { DataChannel, LinkInit, WebrtcLink } from '../../../node/protocols/webrtc/link/types.ts';
+import { answerSections, offerSections, RIDS } from '../../../node/protocols/webrtc/negotiation.ts';
+import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
+import { rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
+import { extensionText, NO_EXTENSIONS } from '../../../node/protocols/media/codec/rtp-extensions.ts';
+import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../../../node/protocols/media/sdp/sdp-webrtc.ts';
+import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
+import { LinkHarness } from './link-harness.ts';
+
+export const API = { apiKey: 'key', apiSecret: 'a secret of thirty-two characters' };
+
+type SignalMessage = NonNullable<NonNullable<ConstructorParameters<typeof SignalResponse>[0]>['message']>;
+
+interface Track {
+  readonly owner: MockParticipant;
+  readonly info: TrackInfo;
+  readonly cid: string;
+  section?: RtcSection | undefined;
+  /** Simulcast layer index by SSRC. */
+  readonly layers: Map<number, number>;
+}
+
+const PARTY = { name: 'room', sends: PUBLISH_PROFILES.viewer, ssrc: 1, hasChannels: true };
+const isForwarded = ({ name }: { name: string }): boolean => /^(opus|vp8)$/i.test(name);
+const [AUDIO, VIDEO, DATA] = offerSections(PARTY, { audio: 1, video: 1 }) as [RtcSection, RtcSection, RtcSection];
+const ignore = (): void => {};
+
+function identityOf({ url = '', headers }: IncomingMessage): string | null {
+  const token = headers.authorization?.replace('Bearer ', '') ?? new URL(url, 'ws://room').searchParams.get('access_token') ?? '';
+  const [head, body = '', signature] = token.split('.');
+  if (createHmac('sha256', API.apiSecret).update(`${head}.${body}`).digest('base64url') !== signature) return null;
+  const { iss, sub, exp, video } = JSON.parse(Buffer.from(body, 'base64url').toString());
+  return iss === API.apiKey && exp * 1000 > wallNowMs() && video.roomJoin && video.room ? sub : null;
+}
+
+export class LivekitRoom {
+  readonly lab = new LinkHarness();
+  /** Participants by identity, including those that have left. */
+  readonly participants = new Map<string, MockParticipant>();
+  readonly hosts: readonly string[];
+  url = '';
+  readonly #server = createServer((_, response) => response.writeHead(404).end());
+  readonly #sockets = new WebSocketServer({ noServer: true });
+
+  /** Takes the server's address, followed by the addresses of its participants. */
+  constructor(...hosts: string[]) {
+    this.hosts = hosts;
+    this.#server.on('upgrade', (request, socket, head) => {
+      const identity = identityOf(request);
+      if (!request.url?.startsWith('/rtc?')) socket.end('HTTP/1.1 404 Not Found\r\ncontent-length: 0\r\n\r\n');
+      else if (identity === null) socket.end('HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n');
+      else
+        this.#sockets.handleUpgrade(request, socket, head, (opened) =>
+          this.participants.set(identity, new MockParticipant(this, opened, identity)),
+        );
+    });
+  }
+
+  get active(): MockParticipant[] {
+    return [...this.participants.values()].filter(({ info }) => info.state === ParticipantInfo_State.ACTIVE);
+  }
+
+  async listen(): Promise<void> {
+    await once(this.#server.listen(0, this.hosts[0]), 'listening');
+    this.url = `ws://${this.hosts[0]}:${(this.#server.address() as AddressInfo).port}`;
+  }
+
+  close(): void {
+    for (const socket of this.#sockets.clients) socket.terminate();
+    this.#server.close();
+    this.lab.close();
+  }
+}
+
+class MockParticipant {
+  readonly info: ParticipantInfo;
+  /** All requests received from this participant. */
+  readonly requests: SignalRequest['message'][] = [];
+  readonly #room: LivekitRoom;
+  readonly #socket: WebSocket;
+  readonly #links = new Map<SignalTarget, WebrtcLink>();
+  readonly #early: string[] = [];
+  readonly #tracks: Track[] = [];
+  /** Subscribed tracks. The 1-based index of a track is its mid and its SSRC. */
+  readonly #subscriptions: { readonly track: Track; quality: number }[] = [];
+  readonly #channels: DataChannel[] = [];
+  #offers = 0;
+  /** Number of subscribed tracks in the last offer and in the last answer. */
+  #offered = 0;
+  #answered = -1;
+
+  constructor(room: LivekitRoom, socket: WebSocket, identity: string) {
+    this.#room = room;
+    this.#socket = socket;
+    const permission = { canPublish: true, canSubscribe: true, canPublishData: true };
+    this.info = new ParticipantInfo({ sid: `PA_${room.participants.size}`, identity, state: ParticipantInfo_State.JOINED, permission });
+    const otherParticipants = room.active.map(({ info }) => info);
+    this.send({
+      case: 'join',
+      value: {
+        room: { sid: 'RM_1', name: 'room' },
+        participant: this.info,
+        otherParticipants,
+        subscriberPrimary: true,
+        pingInterval: 1,
+        pingTimeout: 30,
+      },
+    });
+    let turn = this.#open(SignalTarget.SUBSCRIBER, null, ['_reliable', '_lossy']).then(() => this.#offer());
+    socket.on('message', (data: Buffer) => {
+      turn = turn.then(() => this.#handleRequest(SignalRequest.fromBinary(data).message));
+    });
+    socket.on('close', () => {
+      for (const link of this.#links.values()) link.close();
+      this.#announce(ParticipantInfo_State.DISCONNECTED);
+    });
+  }
+
+  send(message: SignalMessage): void {
+    this.#socket.send(new SignalResponse({ message }).toBinary());
+  }
+
+  #announce(state = this.info.state): void {
+    this.info.state = state;
+    this.info.version++;
+    if (state === ParticipantInfo_State.JOINED) return;
+    for (const guest of this.#room.participants.values()) guest.send({ case: 'update', value: { participants: [this.info] } });
+  }
+
+  async #handleRequest(request: SignalRequest['message']): Promise<void> {
+    this.requests.push(request);
+    const { case: kind, value } = request;
+    if (kind === 'pingReq') this.send({ case: 'pongResp', value: { lastPingTimestamp: value.timestamp } });
+    else if (kind === 'leave') this.#socket.close();
+    else if (kind === 'offer') this.send({ case: 'answer', value: { type: 'answer', id: value.id, sdp: await this.#answer(value.sdp) } });
+    else if (kind === 'answer') {
+      this.#apply(SignalTarget.SUBSCRIBER, readRtcDescription(value.sdp) as RtcDescription);
+      this.#answered = this.#offered;
+    } else if (kind === 'trickle') {
+      const { candidate } = JSON.parse(value.candidateInit);
+      if (this.#links.has(value.target)) this.#links.get(value.target)?.addCandidate(candidate);
+      else this.#early.push(candidate);
+    } else if (kind === 'addTrack') {
+      const { cid, type, name, source, width, height, layers } = value;
+      const info = new TrackInfo({ sid: `TR_${this.info.sid}_${type}`, type, name, source, width, height, layers });
+      this.#tracks.push({ owner: this, info, cid, layers: new Map() });
+      this.send({ case: 'trackPublished', value: { cid, track: info } });
+    } else if (kind === 'subscription') {
+      const tracks = this.#room.active.flatMap((guest) => guest.#tracks).filter(({ info }) => value.trackSids.includes(info.sid));
+      this.#subscriptions.push(...tracks.map((track) => ({ track, quality: VideoQuality.HIGH })));
+    } else if (kind === 'trackSetting') {
+      for (const taken of this.#subscriptions) if (value.trackSids.includes(taken.track.info.sid)) taken.quality = value.quality;
+    }
+    if (this.#answered === this.#offered && this.#offered < this.#subscriptions.length) this.#offer();
+  }
+
+  #offer(): void {
+    this.#offered = this.#subscriptions.length;
+    const sections = this.#subscriptions.map(({ track: { info, owner } }, index): RtcSection => {
+      const line = info.type === TrackType.AUDIO ? AUDIO : VIDEO;
+      return {
+        ...line,
+        mid: String(index + 1),
+        sends: true,
+        receives: false,
+        codecs: line.codecs.filter(isForwarded),
+        extensions: NO_EXTENSIONS,
+        source: { ssrc: index + 1, repairSsrc: null },
+        stream: `${owner.info.sid}|${info.sid}`,
+      };
+    });
+    const sdp = this.#describe(SignalTarget.SUBSCRIBER, [{ ...DATA, mid: '0' }, ...sections])
+      .replace(/(msid:\w+\|(\w+)) \S+/g, '$1 $2')
+      .replace(/setup:\w+/g, 'setup:actpass');
+    this.send({ case: 'offer', value: { type: 'offer', sdp, id: ++this.#offers } });
+  }
+
+  async #answer(sdp: string): Promise<string> {
+    const offer = readRtcDescription(sdp) as RtcDescription;
+    if (!this.#links.has(SignalTarget.PUBLISHER))
+      await this.#open(SignalTarget.PUBLISHER, offer.transport, sdp.includes('m=application') ? [] : null);
+    this.#apply(SignalTarget.PUBLISHER, { ...offer, candidates: [...offer.candidates, ...this.#early.splice(0)] });
+    const sections = answerSections(PARTY, offer.sections).map((section, index): RtcSection => {
+      const rids = offer.sections[index]?.simulcast?.rids;
+      const codecs = section.codecs
+        .filter(isForwarded)
+        .map((codec) => ({ ...codec, feedback: codec.feedback.filter((each) => each === 'nack pli') }));
+      return { ...section, codecs, simulcast: rids === undefined ? null : { direction: 'recv', rids } };
+    });
+    const texts = sdp.split(/^m=/m).slice(1);
+    for (const track of this.#tracks) track.section = sections[texts.findIndex((text) => text.includes(` ${track.cid}\r\n`))];
+    return this.#describe(SignalTarget.PUBLISHER, sections);
+  }
+
+  #describe(target: SignalTarget, sections: readonly RtcSection[]): string {
+    const transport = (this.#links.get(target) as WebrtcLink).local;
+    return writeRtcDescription(
+      { transport, sections, candidates: [], hasAllCandidates: false, hasReducedRtcp: true },
+      1,
+      this.requests.length,
+    );
+  }
+
+  #apply(target: SignalTarget, { transport, candidates }: RtcDescription): void {
+    const link = this.#links.get(target) as WebrtcLink;
+    link.setRemote(transport);
+    for (const line of candidates) link.addCandidate(line);
+  }
+
+  async #open(target: SignalTarget, offered: LinkInit['offered'], channels: LinkInit['channels']): Promise<void> {
+    const { lab, hosts } = this.#room;
+    const link = await lab.links.open({
+      offered,
+      channels,
+      toward: hosts[0] as string,
+      iceServers: [],
+      isRelayOnly: false,
+      ports: 'own',
+      timeoutMs: 20_000,
+      admitTarget: createAdmission(hosts.map((host) => `${host}:*`)),
+      listener: {
+        candidate: (candidate) => {
+          if (candidate !== null)
+            this.send({ case: 'trickle', value: { target, candidateInit: JSON.stringify({ candidate, sdpMid: '0', sdpMLineIndex: 0 }) } });
+        },
+        rtp: (bytes, start, end) => this.#forward(Buffer.from(bytes.subarray(start, end))),
+        rtcp: (bytes, start, end) => {
+          if (Buffer.from(bytes.subarray(start, end)).includes('81ce0002', 0, 'hex')) this.#requestKeyFrames();
+        },
+        channel: (channel) => {
+          if (target === SignalTarget.PUBLISHER) channel.onMessage = (message) => this.#relay(message as Uint8Array);
+          else if (this.#channels.push(channel) === 2) this.#announce(ParticipantInfo_State.ACTIVE);
+        },
+        reached: ignore,
+        secured: ignore,
+        rejected: ignore,
+        failed: ignore,
+      },
+    });
+    this.#links.set(target, link);
+  }
+
+  #relay(message: Uint8Array): void {
+    const packet = DataPacket.fromBinary(message);
+    packet.participantIdentity = this.info.identity;
+    for (const guest of this.#room.active) if (guest !== this) guest.#channels[0]?.send(packet.toBinary());
+  }
+
+  #requestKeyFrames(): void {
+    for (const { track } of this.#subscriptions) {
+      for (const ssrc of track.layers.keys()) {
+        this.#room.lab.links.out.set(Buffer.from(`81ce000200000001${ssrc.toString(16).padStart(8, '0')}`, 'hex'));
+        track.owner.#links.get(SignalTarget.PUBLISHER)?.sendRtcp(12);
+      }
+    }
+  }
+
+  #forward(packet: Buffer): void {
+    const track = this.#tracks.find(({ section }) => section?.codecs[0]?.payloadType === (packet.readUInt8(1) & 127));
+    if (track?.section === undefined) return;
+    const { info, layers, section } = track;
+    const ssrc = packet.readUInt32BE(8);
+    const payloadAt = rtpPayloadStart(packet, 0, packet.length);
+    if (!layers.has(ssrc)) layers.set(ssrc, RIDS.indexOf(extensionText(packet, 0, payloadAt, section.extensions.rid) ?? 'q'));
+    if (!this.info.tracks.includes(info)) {
+      this.info.tracks.push(info);
+      this.#announce();
+    }
+    const bare = Buffer.concat([packet.subarray(0, 12), packet.subarray(payloadAt)]);
+    bare[0] = packet.readUInt8(0) & 0xe0;
+    bare[1] = (packet.readUInt8(1) & 128) | ((info.type === TrackType.AUDIO ? AUDIO : VIDEO).codecs[0]?.payloadType ?? 0);
+    const isOfLayer = (quality: number): boolean => section.simulcast === null || layers.get(ssrc) === quality;
+    for (const guest of this.#room.active) {
+      const index = guest.#subscriptions.findIndex((taken) => taken.track === track && isOfLayer(taken.quality));
+      if (index < 0 || index >= guest.#answered) continue;
+      bare.writeUInt32BE(index + 1, 8);
+      this.#room.lab.links.out.set(bare);
+      guest.#links.get(SignalTarget.SUBSCRIBER)?.sendRtp(bare.length);
+    }
+  }
+}

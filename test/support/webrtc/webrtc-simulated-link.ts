@@ -1,0 +1,137 @@
+// Connects two peer connections over a simulated link whose delay, rate and loss the test controls. Uses a manual
+// clock, and no sockets or encryption.
+
+import { createRng } from '../../../node/base/rng.ts';
+import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
+import type { LinkListener, WebrtcLink, WebrtcLinks } from '../../../node/protocols/webrtc/link/types.ts';
+import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
+import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
+import { PeerScheduler } from '../../../node/protocols/webrtc/scheduler.ts';
+import { createPeerSeries } from '../../../node/protocols/webrtc/series.ts';
+import type { PairQuality, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
+import { ManualClock } from '../manual-clock.ts';
+
+const STEP_MS = 5;
+const DELAY_MS = 20;
+const QUEUE_MS_MAX = 300;
+
+function createMetricLog() {
+  const values = new Map<string, number[]>();
+  const of = (metric: string, tags: Tags = {}): number[] => {
+    const key = [metric.replace('webrtc_', ''), ...Object.values(tags)].join(' ');
+    if (!values.has(key)) values.set(key, []);
+    return values.get(key) as number[];
+  };
+  const sum = (key: string): number => of(key).reduce((all, value) => all + value, 0);
+  const recorder: Recorder = {
+    trend: (metric, tags) => ({ record: (value) => void of(metric, tags).push(value) }),
+    counter: (metric, tags) => ({ add: (value) => void of(metric, tags).push(value) }),
+    rate: (metric, tags) => ({ add: (pass, count = 1) => void of(pass ? metric : `not ${metric}`, tags).push(count) }),
+    gauge: () => ({ set() {}, add() {} }),
+  };
+  return { recorder, values, of, sum, share: (key: string) => sum(key) / (sum(key) + sum(`not ${key}`)) };
+}
+
+export function createSimulatedLink(sends: PublishProfile) {
+  let nowMs = 1_000_000;
+  const clock = { ...new ManualClock(0), nowMs: () => nowMs };
+  const schedule = new PeerScheduler(nowMs, () => {});
+  const out = new Uint8Array(1_400);
+  let inFlight: { readonly atMs: number; readonly arrive: () => void }[] = [];
+  let freeMs = 0;
+  /** Applies to RTP from the publisher. An `extraMs` of Infinity drops the packet. */
+  const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
+  const sent = { rtp: [] as Buffer[], rtcp: [] as Buffer[] };
+
+  function carry(kind: 'rtp' | 'rtcp', length: number, to: LinkListener): void {
+    if (length > out.length) throw new RangeError(`${length} bytes of ${kind}`);
+    const packet = Buffer.from(out.subarray(0, length));
+    sent[kind].push(packet);
+    let atMs = nowMs + DELAY_MS;
+    if (kind === 'rtp') {
+      if (freeMs - nowMs > QUEUE_MS_MAX) return;
+      freeMs = Math.max(freeMs, nowMs) + (length * 8_000) / shape.rateBps;
+      atMs = freeMs + DELAY_MS + shape.extraMs(packet);
+    }
+    if (Number.isFinite(atMs)) inFlight.push({ atMs, arrive: () => to[kind](packet, 0, length, atMs) });
+  }
+
+  function createSide(name: string, profile: PublishProfile, other: () => LinkListener) {
+    const metricLog = createMetricLog();
+    const series = createPeerSeries(metricLog.recorder);
+    const reported = {
+      troubles: [] as string[],
+      failures: [] as string[],
+      pairs: [] as PairQuality[],
+      candidates: [] as (string | null)[],
+    };
+    const links: WebrtcLinks = {
+      out,
+      fallback: null,
+      close() {},
+      async open({ offered, listener }): Promise<WebrtcLink> {
+        queueMicrotask(() => listener.candidate(null));
+        const fingerprints = [{ algorithm: 'sha-256', value: 'AA:BB' }];
+        return {
+          local: { ufrag: name, password: name, fingerprints, setup: offered === null ? 'actpass' : 'active', isLite: false },
+          roundTripMs: 2 * DELAY_MS,
+          setRemote() {},
+          addCandidate: (line) => void reported.candidates.push(line),
+          restart() {},
+          sendRtp: (length) => carry('rtp', length, other()),
+          sendRtcp: (length) => carry('rtcp', length, other()),
+          drops: () => shape.drops,
+          close() {},
+        };
+      },
+    };
+    const count = profile === PUBLISH_PROFILES.viewer ? 1 : 0;
+    const peer = new PeerConnection(
+      {
+        name,
+        rng: createRng(name.length),
+        dueMs: nowMs,
+        sends: profile,
+        receives: { audio: count, video: count },
+        toward: '127.0.0.1',
+        iceServers: [],
+        isRelayOnly: false,
+        ports: 'own',
+        channels: null,
+        timeoutMs: 4_000,
+        onConnected() {},
+        onProblem: (cause) => reported.troubles.push(cause),
+        onFailed: ({ cause }) => reported.failures.push(cause),
+      },
+      { clock, links, schedule, series, admitTarget() {}, onPair: (pair) => reported.pairs.push(pair), onClosed() {} },
+    );
+    return { peer, series, ...metricLog, ...reported };
+  }
+
+  const publisher = createSide('publisher', sends, (): LinkListener => viewer.peer);
+  const viewer = createSide('viewer', PUBLISH_PROFILES.viewer, (): LinkListener => publisher.peer);
+  return {
+    publisher,
+    viewer,
+    shape,
+    sent,
+    schedule,
+    nowMs: clock.nowMs,
+    /** The viewer makes the offer, as in WHEP. `edit` can modify both descriptions in transit. */
+    async connect(edit: (sdp: string) => string = (sdp) => sdp): Promise<void> {
+      viewer.peer.applyAnswer(edit((await publisher.peer.answer(edit((await viewer.peer.offer()) ?? ''))) ?? ''));
+      for (const { peer } of [viewer, publisher]) peer.secured(nowMs);
+    },
+    /** Advances time. A long step simulates a stalled generator. */
+    play(forMs: number, stepMs = STEP_MS): void {
+      for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
+        nowMs += stepMs;
+        schedule.advance(nowMs);
+        const due = inFlight.filter(({ atMs }) => atMs <= nowMs);
+        inFlight = inFlight.filter(({ atMs }) => atMs > nowMs);
+        for (const { arrive } of due) arrive();
+      }
+      for (const { series } of [viewer, publisher]) series.flush();
+    },
+  };
+}

@@ -1,0 +1,103 @@
+// Tests how the launcher waits for its instances to terminate: they shut down automatically unless the user forces a
+// stop, an unresponsive provider does not delay the others, and a user who stops waiting is told what may remain.
+
+import { expect, it } from 'vitest';
+import type { Cloud } from '../../../../bootstrap/cloud.ts';
+import type { FleetComponents, FleetRecord } from '../../../../bootstrap/fleet-record.ts';
+import {
+  createLaunchTeardown,
+  exitAfterTeardown,
+  type LaunchTeardown,
+  unconfirmedTeardown,
+} from '../../../../node/app/launch/teardown.ts';
+import { wait } from '../../../../node/runtime/runtime-clock.ts';
+import { type MemoryCloud, memoryCloud } from '../../../support/clouds/memory.ts';
+import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
+
+const record: FleetRecord = {
+  runId: 'r1',
+  expiresWallMs: 1,
+  places: ['one', 'two'].map((cloud) => ({ cloud, region: 'here' })),
+  launched: { wallMs: 1, machines: [] },
+};
+
+interface Fixture {
+  readonly clock: ManualRuntimeClock;
+  readonly one: MemoryCloud;
+  readonly machines: LaunchTeardown;
+  /** The result of the teardown, once it has finished. */
+  readonly said: string[];
+  end(): void;
+}
+
+async function setUp({ isTwoSilent = false } = {}): Promise<Fixture> {
+  const clock = createManualRuntimeClock();
+  const one = memoryCloud({ capacity: 9 });
+  const order = { runId: 'r1', orderId: 'o', region: 'here', count: 2, machineTypes: ['t'] } as unknown as Parameters<Cloud['launch']>[0];
+  await one.launch(order, new AbortController().signal);
+  const silent: Cloud = { ...memoryCloud({ capacity: 9 }), list: () => new Promise(() => {}) };
+  const clouds = new Map<string, Cloud>([
+    ['one', one],
+    ['two', isTwoSilent ? silent : memoryCloud({ capacity: 9 })],
+  ]);
+  const journal = { write() {}, remove() {} };
+  const fleet: FleetComponents = { clouds, journal, sleep: (ms) => wait(clock, ms), wallNowMs: () => clock.nowMs() };
+  const machines = createLaunchTeardown(fleet, record);
+  const said: string[] = [];
+  const end = (): void => void machines.end(true).then((left) => said.push(left.map(({ code }) => code).join() || 'all gone'));
+  return { clock, one, machines, said, end };
+}
+
+it('waits for instances to shut down, and terminates them immediately on a forced stop', async () => {
+  const { clock, one, machines, said, end } = await setUp();
+  end();
+  await clock.advance(20_000);
+  expect(one.machines.size).toBe(2);
+  machines.terminateNow();
+  await clock.advance(0);
+  expect(one.machines.size).toBe(0);
+  await clock.advance(10_000);
+  expect(said).toEqual(['all gone']);
+});
+
+it('can start terminating before the run has ended, because a canceled job has only seconds', async () => {
+  const { clock, one, machines, said, end } = await setUp();
+  machines.terminateNow();
+  await clock.advance(0);
+  expect(one.machines.size).toBe(0);
+  end();
+  await clock.advance(10_000);
+  expect(said).toEqual(['all gone']);
+});
+
+it('terminates the instances of one provider while another is unresponsive, and can be abandoned', async () => {
+  const { clock, one, machines, said, end } = await setUp({ isTwoSilent: true });
+  end();
+  await clock.advance(30_000);
+  expect([one.machines.size, said]).toEqual([0, []]);
+  await clock.advance(3_600_000);
+  expect(said).toEqual([]);
+  machines.giveUp();
+  await clock.advance(0);
+  expect(said).toEqual(['QUILT_FLEET_LEFT']);
+});
+
+it('sends the termination requests before it is abandoned', async () => {
+  const { clock, machines, said, end } = await setUp({ isTwoSilent: true });
+  machines.terminateNow();
+  machines.giveUp();
+  end();
+  await clock.advance(4_000);
+  expect(said).toEqual([]);
+  await clock.advance(1_000);
+  expect(said).toEqual(['QUILT_FLEET_LEFT']);
+});
+
+it('turns a pass into a failure if instances may remain, and keeps any other failure', () => {
+  const left = unconfirmedTeardown(record);
+  expect([exitAfterTeardown('pass', []), exitAfterTeardown('pass', left), exitAfterTeardown('thresholdFailed', left)]).toEqual([
+    'pass',
+    'teardownFailed',
+    'thresholdFailed',
+  ]);
+});

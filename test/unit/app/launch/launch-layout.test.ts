@@ -1,0 +1,193 @@
+// Tests what a launch adds to its load instances before anything is created: the committee and its cost, the disks, and the
+// minimum number of instances.
+
+import { describe, expect, it } from 'vitest';
+import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
+import type { Result } from '../../../../node/base/errors.ts';
+import { capacityShortfall, minEqualNodesProblem } from '../../../../node/app/launch/capacity.ts';
+import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
+import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
+import { membersOf } from '../../../../node/app/launch/instance-mix.ts';
+import { placeWithMinNodes } from '../../../../node/app/plan/placed-plan.ts';
+import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
+import { DEFAULT_TIMING } from '../../../../node/core/config.ts';
+import { makePlan } from '../../../../node/plan/plan.ts';
+
+function unwrap<Value>(result: Result<Value>): Value {
+  if (!result.ok) throw new Error(JSON.stringify(result.problems));
+  return result.value;
+}
+
+/** The plan's shards are replaced by one for each entry of `needs`. */
+async function planFor(hold: string, needs: readonly { cores: number; region?: string }[] = [{ cores: 1 }]): Promise<LaunchedPlan> {
+  const text = `name: layout
+targets: { api: 'http://127.0.0.1:1' }
+groups:
+  visitors:
+    type: http
+    load: { endpoints: 10, shape: [{ ramp: 100%, over: 1s }, { hold: ${hold} }] }
+    behavior: { baseUrl: '\${targets.api}', think: 1s, requests: [{ name: front, url: / }] }
+`;
+  const { scenario } = unwrap(await readScenario({ text, file: 'layout.yaml', folder: '.', variables: {} }));
+  const plan = makePlan(scenario);
+  const shards = needs.map(({ cores, region }, id) => {
+    const constraints: Record<string, string> = region === undefined ? {} : { region };
+    return { ...plan.shards[0]!, id, costMillicores: cores * 1000, constraints };
+  });
+  return { scenario, plan: { ...plan, shards } };
+}
+
+const short = await planFor('1m');
+const requestsOf = (on: string) => unwrap(parseLaunchRequests(on.split(' ')));
+const layoutOf = (on: string, flags: LayoutFlags = {}, planned = short) => planLayout(planned, requestsOf(on), flags);
+const committeeFor = (on: string, flags?: LayoutFlags): string[] =>
+  committeeOf(unwrap(layoutOf(on, flags)).requests).map((each) => `${each.count} ${each.region} ${each.machineTypes} ${each.markets}`);
+const rejection = (code: string, words: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
+
+describe('the committee', () => {
+  it('has five members above 50 load instances, and none otherwise', () => {
+    expect(committeeFor('aws:us-east-1:c7i.large=50')).toEqual([]);
+    expect(committeeFor('aws:us-east-1:c7i.4xlarge=51@spot')).toEqual(['5 us-east-1 c7i.xlarge on-demand']);
+    expect(committeeFor('aws:us-east-1:c7i.large=51', { committee: 0 })).toEqual([]);
+    expect(committeeFor('aws:us-east-1:c7i.large=51', { host: 'h' })).toEqual([]);
+    expect(committeeFor('aws:us-east-1:c7i.4xlarge=2', { committee: 3 })).toEqual(['3 us-east-1 c7i.large on-demand']);
+  });
+
+  it.each([
+    ['aws:us-east-1:c7i.large=90 gce:us-east1:e2-standard-4=9 openstack:one:m1=1', [2, 2, 1], null],
+    [
+      'aws:us-east-1:c7i.large=30 aws:us-west-2:c7i.large=30 aws:eu-west-1:c7i.large=30 gce:us-east1:e2-standard-4=2 openstack:one:m1=1',
+      [1, 1, 2, 1],
+      null,
+    ],
+    [
+      'gce:us-east1:e2-standard-4=90 aws:us-west-2:c7i.large=3 aws:eu-west-1:c7i.large=2',
+      [2, 2, 1],
+      'aws holds 3 of the 5 members: the run ends if that provider fails',
+    ],
+    [
+      'aws:us-east-1:c7i.large=40 aws:us-west-2:c7i.large=30',
+      [3, 2],
+      'aws us-east-1 holds 3 of the 5 members: the run ends if that region fails',
+    ],
+  ])('is spread over %s', (on, seats, warning) => {
+    const layout = unwrap(layoutOf(on));
+    expect(committeeOf(layout.requests).map(({ count }) => count)).toEqual(seats);
+    expect(layoutLines(layout).slice(1)).toEqual(warning === null ? [] : [expect.stringContaining(warning)]);
+  });
+
+  it('is placed by --seed-on, except where --seed-on already works as redundant seeds', () => {
+    const seedOn = ['gce:us-east1:e2-medium=3'];
+    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn })).toEqual(['3 us-east1 e2-medium on-demand']);
+    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn, host: 'h' })).toEqual([]);
+    expect(committeeFor('aws:us-east-1:c7i.large=2', { seedOn })).toHaveLength(1);
+    expect(unwrap(layoutOf('aws:us-east-1:c7i.large=2', { seedOn, host: 'h' })).requests[1]).toEqual({
+      ...requestsOf(seedOn[0]!)[0],
+      isSeed: true,
+    });
+    expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn: ['gce:us-east1:e2-medium=2'], host: 'h' })).toEqual([]);
+  });
+
+  it('is omitted from a large launch on ssh hosts, with a warning', () => {
+    expect(layoutLines(unwrap(layoutOf('ssh:lab:host=60')))).toEqual([expect.stringContaining('must stay online')]);
+  });
+
+  it.each([
+    ['ssh:lab:host=4', [], 'no provider that creates instances'],
+    ['aws:us-east-1:c7i.large=4', ['aws:us-east-1:c7i.large=2'], '--committee is 3, but --seed-on names 2 instances'],
+    ['aws:us-east-1:c7i.large=4', ['aws:us-east-1:c7i.large=3@spot+'], 'spot instances'],
+    ['aws:us-east-1:c7i.large=4', ['local:eu:c1=3'], 'cannot reach a local one'],
+    ['aws:us-east-1:c7i.large=4093', [], 'at most 4096 nodes'],
+  ])('is rejected for %s with seeds %s', (on, seedOn, words) => {
+    expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(rejection('QUILT_COMMITTEE', words));
+  });
+
+  it('is priced without traffic, and at worst with its early start and its wait for the launcher', () => {
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=3', { committee: 3 }));
+    const cost = costOfLaunch(short, requests, false, { joinWithinMs: 60_000 });
+    const [load, committee] = cost.estimate.lines;
+    expect(cost.committeeExtraMs).toBe(60_000 + DEFAULT_TIMING.observerWaitMs);
+    expect(committee).toMatchObject({ isCommittee: true, count: 3, egressUsd: 0 });
+    expect(committee!.worstUsd - (load!.worstUsd - load!.egressUsd)).toBeGreaterThan((3 * 0.089 * cost.committeeExtraMs) / 3_600_000);
+    expect(costLines(cost).join('\n')).toMatch(/waits up to .* for this machine.*3 x aws us-east-1 c7i\.large \(committee\)/s);
+    const maxCostUsd = (cost.estimate.lateUsd + cost.estimate.worstUsd!) / 2;
+    expect(costOfLaunch(short, requests, false, { joinWithinMs: 60_000, maxCostUsd }).estimate.worstUsd).toBeLessThanOrEqual(maxCostUsd);
+  });
+});
+
+describe('disks', () => {
+  it('keep their default size for a small run', () => {
+    expect(unwrap(layoutOf('aws:us-east-1:c7i.large=10')).requests).toEqual([expect.not.objectContaining({ dataGB: expect.anything() })]);
+  });
+
+  it('hold no history on the load instances of a search, which never vote', async () => {
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600', { committee: 0, isLedBySeed: true }, await planFor('3h')));
+    expect(requests.map(({ count, dataGB = 0 }) => [count, dataGB > 20])).toEqual([[600, false]]);
+  });
+
+  it("hold a long run's history on the instances that may vote, and are priced", async () => {
+    const long = await planFor('3h');
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600 aws:us-west-2:c7i.large=100@spot', {}, long));
+    expect(requests.map(({ count, isSpare = false, dataGB = 0 }) => [count, isSpare, dataGB > 20])).toEqual([
+      [597, true, false],
+      [3, false, true],
+      [100, false, false],
+      [3, false, true],
+      [2, false, true],
+    ]);
+    const [small, large] = costOfLaunch(long, requests, false).estimate.lines.map(({ disksUsd, count }) => disksUsd / count);
+    expect(large! / small!).toBeCloseTo((requests[1]!.dataGB! + 4) / 8, 2);
+  });
+
+  it('do not split the lines of the cost estimate', async () => {
+    const long = await planFor('3h');
+    const { requests } = unwrap(layoutOf('aws:us-east-1:c7i.large=600 aws:ap-southeast-1:c7i.large=100', {}, long));
+    const lines = costLines(costOfLaunch(long, requests, false));
+    expect(lines).toContainEqual(expect.stringContaining('600 x aws us-east-1 c7i.large:'));
+    expect(lines).toEqual([...new Set(lines)]);
+  });
+});
+
+describe('--min-nodes', () => {
+  const on = 'aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=10';
+
+  it('is rejected below the number of instances that the load needs', async () => {
+    const planned = await planFor('1m', [{ cores: 44 }]);
+    expect(layoutOf(on, { minNodes: { percent: 60 } }, planned)).toMatchObject({ ok: true, value: { minNodes: 12 } });
+    expect(layoutOf(on, { minNodes: { count: 11 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 12 are required'));
+    expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 20'));
+  });
+
+  it('checks region-constrained load against the instances in that region', async () => {
+    const planned = await planFor('1m', [{ cores: 4 }, { cores: 16, region: 'us-west-2' }]);
+    expect(layoutOf(on, { minNodes: { count: 9 } }, planned).ok).toBe(true);
+    expect(layoutOf(on, { minNodes: { count: 8 } }, planned)).toMatchObject(
+      rejection('QUILT_MIN_NODES', '16.00 cores on instances with region=us-west-2'),
+    );
+    expect(capacityShortfall(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain(
+      'region=us-west-2',
+    );
+  });
+
+  it('warns instead of guessing the size of an unknown instance type', async () => {
+    const layout = unwrap(layoutOf('openstack:one:m1=10', { minNodes: { count: 1 } }, await planFor('1m', [{ cores: 500 }])));
+    expect(layoutLines(layout).at(-1)).toContain('checked only when nodes join: the number of cores of openstack m1 is unknown');
+  });
+
+  it('knows the size of a type in a region without prices', async () => {
+    const unpriced = 'aws:ap-southeast-1:c7i.xlarge=20';
+    const planned = await planFor('1m', [{ cores: 44 }]);
+    expect(layoutOf(unpriced, { minNodes: { count: 5 } }, planned)).toMatchObject(rejection('QUILT_MIN_NODES', 'at least 11 are required'));
+    const members = membersOf(requestsOf(`${unpriced} local:eu:c3=1 openstack:one:m1=1`), [], 99);
+    expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
+  });
+
+  it('is checked in a plan for identical nodes', async () => {
+    const planned = await planFor('1m', [{ cores: 44 }]);
+    const equal = { nodes: 1, cores: 4 };
+    expect(placeWithMinNodes(planned, equal, { count: 2 })).toMatchObject(rejection('QUILT_MIN_NODES', 'expects only 1'));
+    const node = { labels: {}, millicores: 4000 };
+    expect(minEqualNodesProblem(planned.plan, node, 20, 10)?.message).toContain('10 nodes, but at least 11 are required');
+    expect(minEqualNodesProblem(planned.plan, node, 20, 11)).toBeNull();
+  });
+});

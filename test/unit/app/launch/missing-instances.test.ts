@@ -1,0 +1,89 @@
+// Tests the diagnosis for launched instances that do not join, and the commands that show their console output.
+
+import { afterEach, expect, it, vi } from 'vitest';
+import type { BundleServer } from '../../../../bootstrap/bundle/server.ts';
+import type { Instance } from '../../../../bootstrap/cloud.ts';
+import type { FleetPart } from '../../../../bootstrap/fleet-record.ts';
+import {
+  consoleCommands,
+  diagnoseMissingInstances,
+  type JoinProgress,
+  watchInstanceJoins,
+} from '../../../../node/app/launch/missing-instances.ts';
+import type { NodeProcess } from '../../../../node/runtime/node-contract.ts';
+
+const bundle = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0, fetched: 0 };
+const arrivals: JoinProgress = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
+
+it.each<[string, Partial<JoinProgress>, string | null]>([
+  [
+    'no instance requested the program',
+    {},
+    'none of 3 instances has downloaded the program: check that TCP port 4002 is open at load.example.org',
+  ],
+  [
+    'a single instance',
+    { wanted: 1 },
+    'none of 1 instance has downloaded the program: check that TCP port 4002 is open at load.example.org',
+  ],
+  ['downloads have started, but none is complete', { bundle: { ...bundle, asked: 9 } }, 'none of 3 instances has the whole program yet'],
+  [
+    'instances have the program but do not join',
+    { bundle: { ...bundle, asked: 90, fetched: 2 } },
+    '2 of 3 instances downloaded the program, but none joined: check that TCP port 4001 is open at load.example.org',
+  ],
+  ['some joined', { joined: 1, bundle: { ...bundle, asked: 90, fetched: 5 } }, '1 of 3 instances joined, and 3 downloaded the program'],
+  ['all joined', { joined: 3 }, null],
+])('%s', (_title, changes, question) => {
+  const asked = diagnoseMissingInstances({ ...arrivals, ...changes });
+  if (question === null) expect(asked).toBeNull();
+  else expect(asked).toContain(question);
+});
+
+it("suggests one instance per provider, with the provider's own tool", () => {
+  const machine = { region: 'eu-central-1', zone: null };
+  expect(
+    consoleCommands([
+      { ...machine, cloud: 'aws', id: 'i-1' },
+      { ...machine, cloud: 'aws', id: 'i-2' },
+      { ...machine, cloud: 'gce', id: 'europe-west1-b/quilt-r1-0', zone: 'europe-west1-b' },
+      { ...machine, cloud: 'ssh', id: 'host' },
+      { ...machine, cloud: 'openstack', id: '7f' },
+    ]),
+  ).toEqual([
+    'aws ec2 get-console-output --latest --output text --region eu-central-1 --instance-id i-1',
+    'gcloud compute instances get-serial-port-output quilt-r1-0 --zone europe-west1-b',
+    'openstack console log show 7f',
+  ]);
+});
+
+afterEach(() => vi.useRealTimers());
+
+it('reports while the instances still exist and again at the end, but not after an early abort', () => {
+  vi.useFakeTimers();
+  const status = { phase: 'forming', node: 'seed', nodes: [{ node: 'seed', state: 'candidate' }] };
+  const watched = () =>
+    watchInstanceJoins({
+      node: { status: () => status } as unknown as NodeProcess,
+      server: { port: 4002, counters: () => bundle } as unknown as BundleServer,
+      parts: [{ cloud: 'openstack', order: { orderId: 'openstack-0' } }] as unknown as readonly FleetPart[],
+      instances: [{ id: '7f', orderId: 'openstack-0' }] as unknown as readonly Instance[],
+      host: 'h',
+      meshPort: 4001,
+    });
+  const lines = ['none of 1 instance has downloaded the program: check that TCP port 4002 is open at h', '  openstack console log show 7f'];
+  const said: string[] = [];
+  const patient = watched();
+  patient.watch((text) => said.push(text));
+  vi.advanceTimersByTime(200_000);
+  expect(said).toEqual([]);
+  vi.advanceTimersByTime(100_000);
+  expect(said).toEqual(lines);
+  patient.end('forming', 1);
+  expect(patient.lines()).toEqual(lines);
+  const hasty = watched();
+  hasty.watch((text) => said.push(text));
+  hasty.end('forming', 1);
+  vi.advanceTimersByTime(600_000);
+  expect([hasty.lines(), said.length]).toEqual([[], 2]);
+});

@@ -1,0 +1,99 @@
+// Tests run orchestration around the node: the result is printed without waiting for instance termination, a hopeless
+// wait is aborted with its reason, and SIGTERM limits the drain time.
+
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { Seed } from '../../../../node/app/run/compose-seed.ts';
+import { driveRun, type ManagedNodes } from '../../../../node/app/run/drive-run.ts';
+import { openNodeConsole } from '../../../../node/console/node-console.ts';
+import { makeSwarm } from '../../../../node/app/control/operator.ts';
+import type { PreparedRun } from '../../../../node/app/run/prepare-run.ts';
+import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
+import { exitOfSignal } from '../../../../node/core/node.ts';
+import type { NodeExit } from '../../../../node/runtime/node-contract.ts';
+
+const NAMES = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+let stderrText: string;
+let before: Map<string, readonly unknown[]>;
+beforeEach(() => {
+  vi.useFakeTimers();
+  stderrText = '';
+  before = new Map(NAMES.map((name) => [name, process.listeners(name)]));
+  vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    stderrText += text;
+    return true;
+  });
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.useRealTimers();
+  for (const name of NAMES) for (const listener of added(name)) process.removeListener(name, listener);
+});
+const added = (name: (typeof NAMES)[number]) => process.listeners(name).filter((each) => !before.get(name)?.includes(each));
+/** Delivers a signal only to the listeners that the run installed. */
+const signal = (name: (typeof NAMES)[number]): void => {
+  for (const listener of added(name)) listener(name);
+};
+
+const policies = { onNodeLoss: 'continue', onCoordinatorLoss: 'terminate' };
+const scenario = { name: 'x', targets: {}, groups: [], meetings: null, policies, deadlineMs: 1, setupMsMax: 1 };
+const prepared = { scenario, plan: { hash: 'h', shards: [] }, takeBundle: () => new Uint8Array() } as unknown as PreparedRun;
+
+function startRun(made: Partial<ManagedNodes>) {
+  const exited = Promise.withResolvers<NodeExit>();
+  const node = {
+    putBundle: () => 'h',
+    order() {},
+    signal: (...[mode, why]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, why)),
+    status: () => ({ phase: 'running' }),
+    report: () => null,
+  };
+  const interrupts: string[] = [];
+  const ended = Promise.withResolvers<void>();
+  const seed = { node, exited: exited.promise, swarm: makeSwarm() } as unknown as Seed;
+  const all: ManagedNodes = {
+    stopMsMax: 20_000,
+    interrupted: (count, hasLeft) => interrupts.push(`${count}${hasLeft ? ' after it left' : ''}`),
+    end: () => ended.promise,
+    ...made,
+  };
+  const run = driveRun(
+    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, managed: all },
+    openNodeConsole,
+  );
+  return { run, exited, ended, interrupts };
+}
+
+it('prints the result while instances are still terminating', async () => {
+  const { run, exited, ended, interrupts } = startRun({});
+  await vi.advanceTimersByTimeAsync(0);
+  exited.resolve({ exit: 'pass', message: 'completed' });
+  await vi.advanceTimersByTimeAsync(0);
+  expect(stderrText).toContain('no report: completed');
+  signal('SIGINT');
+  expect(interrupts).toEqual(['1 after it left']);
+  ended.resolve();
+  expect(await run).toBe('pass');
+});
+
+it('aborts a hopeless wait with the given reason', async () => {
+  const { run, ended } = startRun({ watch: (_say, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
+  ended.resolve();
+  expect(await run).toBe('capacityNeverReached');
+  expect(stderrText).toContain('no report: a machine ended');
+});
+
+it.each([
+  ['SIGTERM', 4_000, ['1', '2']],
+  ['SIGINT', 60_000, ['1']],
+] as const)('after %s drains for as long as the signal allows', async (name, waitedMs, expected) => {
+  const { run, exited, ended, interrupts } = startRun({ sigtermDrainMs: 4_000 });
+  await vi.advanceTimersByTimeAsync(0);
+  signal(name);
+  await vi.advanceTimersByTimeAsync(waitedMs - 1);
+  expect(interrupts).toEqual(['1']);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(interrupts).toEqual(expected);
+  exited.resolve({ exit: 'stoppedByOperator', message: 'stopped' });
+  ended.resolve();
+  expect(await run).toBe('stoppedByOperator');
+});

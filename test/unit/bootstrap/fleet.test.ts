@@ -1,0 +1,310 @@
+// Tests a fleet of instances from several providers. Nothing is launched until all requests are valid and journaled, a
+// fleet that is too small is rolled back, and a launcher that dies at any call leaves a record from which everything
+// can be terminated.
+
+import { describe, expect, it } from 'vitest';
+import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { launchFleet } from '../../../bootstrap/fleet.ts';
+import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
+import type { FleetComponents, FleetPart, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { parseLaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
+import { CallKiller, Killed, type MemoryCloud, type MemoryCloudInit, memoryCloud } from '../../support/clouds/memory.ts';
+
+const order = (orderId: string, count: number): CloudLaunchRequest => ({
+  runId: 'r1',
+  orderId,
+  expiresWallMs: 1_000_000,
+  region: 'here',
+  zones: [],
+  machineTypes: ['small'],
+  count,
+  image: null,
+  userData: '',
+  markets: ['on-demand'],
+  address: 'ephemeral',
+  meshPort: 4001,
+  wallMsMax: 60_000,
+});
+const parts: readonly FleetPart[] = [
+  { cloud: 'one', request: order('one-0', 3) },
+  { cloud: 'two', request: order('two-0', 2) },
+];
+const forever = new AbortController().signal;
+
+interface FleetHarness extends FleetComponents {
+  readonly said: string[];
+  readonly one: MemoryCloud;
+  readonly two: MemoryCloud;
+  readonly records: Map<string, FleetRecord>;
+}
+
+function createHarness(init: Partial<MemoryCloudInit> = {}, second: Partial<MemoryCloudInit> = init): FleetHarness {
+  const one = memoryCloud({ capacity: 100, ...init });
+  const two = memoryCloud({ capacity: 100, ...second });
+  const records = new Map<string, FleetRecord>();
+  const journal = {
+    write: (record: FleetRecord) => void records.set(record.runId, record),
+    remove: (runId: string) => void records.delete(runId),
+  };
+  const clouds = new Map([
+    ['one', one],
+    ['two', two],
+  ]);
+  let nowMs = 0;
+  const said: string[] = [];
+  const sleep = async (ms: number): Promise<void> => {
+    nowMs += ms;
+  };
+  return { one, two, records, clouds, journal, sleep, wallNowMs: () => nowMs, said, onProgress: (sentence) => void said.push(sentence) };
+}
+
+describe('a fleet', () => {
+  it('is launched on all providers and journaled', async () => {
+    const { one, two, records, ...components } = createHarness();
+    const launched = await launchFleet(components, parts, 5, forever);
+    expect(launched).toMatchObject({ ok: true, value: { errors: [] } });
+    expect([one.machines.size, two.machines.size]).toEqual([3, 2]);
+    expect(records.get('r1')?.places).toEqual([
+      { cloud: 'one', region: 'here' },
+      { cloud: 'two', region: 'here' },
+    ]);
+  });
+
+  it('launches nothing if one part is invalid', async () => {
+    const { one, two, records, ...components } = createHarness({}, { invalid: true });
+    const launched = await launchFleet(components, parts, 5, forever);
+    expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CLOUD_REGION' }] });
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('rejects a run ID that already has instances', async () => {
+    const { one, two: _two, records: _records, ...components } = createHarness();
+    await launchFleet(components, parts, 5, forever);
+    const again = await launchFleet(components, parts, 5, forever);
+    expect(again).toMatchObject({ ok: false, problems: [{ code: 'QUILT_RUN_LAUNCHED' }, { code: 'QUILT_RUN_LAUNCHED' }] });
+    expect(one.machines.size).toBe(3);
+  });
+
+  it('is rolled back if it is too small, including instances that are listed late', async () => {
+    const { one, two, records, ...components } = createHarness({ lagLooks: 2 }, { capacity: 1, lagLooks: 2 });
+    const launched = await launchFleet(components, parts, 5, forever);
+    expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, { code: 'QUILT_CLOUD_CAPACITY' }] });
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('continues with fewer instances if allowed, and reports why', async () => {
+    const { two, ...components } = createHarness({}, { capacity: 1 });
+    const launched = await launchFleet(components, parts, 4, forever);
+    expect(launched).toMatchObject({ ok: true, value: { errors: [{ cause: 'capacity' }] } });
+    expect(two.machines.size).toBe(1);
+  });
+
+  it('is launched in two stages with one record, which lists no instances during the second stage', async () => {
+    const { one, two, records, ...components } = createHarness();
+    await launchFleet(components, parts.slice(0, 1), 3, forever);
+    const earlier = records.get('r1') as FleetRecord;
+    const written: FleetRecord[] = [];
+    const journal = { ...components.journal, write: (record: FleetRecord) => void written.push(record) };
+    const second = [{ cloud: 'one', order: order('one-1', 1) }, ...parts.slice(1)];
+    expect(await launchFleet({ ...components, journal }, second, 3, forever, { earlier })).toMatchObject({ ok: true });
+    expect(written.map(({ places, launched }) => [places.length, launched?.machines.length])).toEqual([
+      [2, undefined],
+      [2, 6],
+    ]);
+    expect(await terminateFleet(components, written[0] as FleetRecord)).toEqual([]);
+    expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
+  });
+
+  it.each([
+    ['is invalid', { invalid: true }, {}, 'no such region'],
+    ['is too small', { capacity: 0 }, {}, 'got 0 instances but needs 1'],
+    ['cannot generate the load', {}, { unsuitableReason: () => 'they do not suffice' }, 'got 2 instances but they do not suffice'],
+  ])('also terminates the first stage if the second %s', async (_name, init, options, words) => {
+    const { one, two, records, ...components } = createHarness({}, init);
+    await launchFleet(components, parts.slice(0, 1), 3, forever);
+    const launched = await launchFleet(components, parts.slice(1), 1, forever, { ...options, earlier: records.get('r1') });
+    expect(launched.ok || launched.problems[0]?.message).toContain(words);
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('is not launched if the journal cannot be written', async () => {
+    const { one, two, records: _records, ...components } = createHarness();
+    const journal = {
+      write: () => {
+        throw new Error('disk full');
+      },
+      remove: () => {},
+    };
+    await expect(launchFleet({ ...components, journal }, parts, 5, forever)).rejects.toThrow('disk full');
+    expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
+  });
+
+  it('waits for instances to terminate themselves, and reports if they do not', async () => {
+    const { one, two, records, ...components } = createHarness();
+    await launchFleet(components, parts, 5, forever);
+    const record = records.get('r1') as FleetRecord;
+    expect(await awaitSelfTermination(components, record, 3)).toBe(false);
+    let looks = 0;
+    const sleep = async (): Promise<void> => {
+      looks += 1;
+      one.machines.clear();
+      if (looks === 2) two.machines.clear();
+    };
+    expect(await awaitSelfTermination({ ...components, sleep }, record, 9)).toBe(true);
+    expect(looks).toBe(2);
+  });
+
+  it('is terminated by the launched IDs even if listing lags by more than three polls', async () => {
+    const { one, two, records, ...components } = createHarness({ lagLooks: 9 }, { capacity: 1, lagLooks: 9 });
+    expect(await launchFleet(components, parts, 5, forever)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, {}] });
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+
+  it('is polled for the maximum listing delay if the launch response was lost', async () => {
+    const { one, two, records, ...components } = createHarness({ lagLooks: 12 });
+    const lost = {
+      ...one,
+      launch: async (order: CloudLaunchRequest) => {
+        await one.launch(order, forever);
+        return { instances: [], errors: [{ code: 'QUILT_CLOUD_GONE' as const, message: 'no answer', cause: 'unreachable' as const }] };
+      },
+    };
+    const launched = await launchFleet({ ...components, clouds: new Map([...components.clouds, ['one', lost]]) }, parts, 5, forever);
+    expect(launched).toMatchObject({ ok: false });
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+    expect(components.wallNowMs()).toBeGreaterThanOrEqual(LIST_DELAY_MS_MAX);
+    expect(components.said.join('\n')).toMatch(/^one here: still terminating run r1: .* for \d more minutes$/m);
+  });
+
+  it.each([
+    ['credentials', 30_000, 0],
+    ['vendor', TEARDOWN_MS_MAX + 10_000, 15],
+  ] as const)('that cannot be terminated (cause %s) is abandoned in time, with progress messages', async (cause, msMax, wordsMin) => {
+    const { one, records, ...components } = createHarness();
+    await launchFleet(components, parts, 5, forever);
+    const stuck: MemoryCloud = {
+      ...one,
+      async terminate(_filter, _ids, untilWallMs = Number.POSITIVE_INFINITY) {
+        // Simulates a provider whose instances take an hour to terminate.
+        if (cause === 'vendor') await components.sleep(Math.min(3_600_000, untilWallMs - components.wallNowMs()));
+        return { terminated: [], errors: [{ code: 'QUILT_CLOUD_STUCK', message: 'it stays', cause }] };
+      },
+    };
+    const left = await terminateFleet(
+      { ...components, clouds: new Map([...components.clouds, ['one', stuck]]) },
+      records.get('r1') as FleetRecord,
+    );
+    expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_STUCK']);
+    expect(records.has('r1')).toBe(true);
+    expect(components.wallNowMs()).toBeLessThanOrEqual(msMax);
+    expect(components.said.length).toBeGreaterThanOrEqual(wordsMin);
+  });
+
+  it('is recorded with its accounts and instances', async () => {
+    const { records, ...components } = createHarness({ account: '111' }, {});
+    await launchFleet(components, parts, 5, forever);
+    expect(records.get('r1')).toMatchObject({
+      places: [
+        { cloud: 'one', region: 'here', account: '111' },
+        { cloud: 'two', region: 'here' },
+      ],
+      launched: { machines: expect.arrayContaining([{ cloud: 'two', region: 'here', id: 'two-0-1' }]) },
+    });
+  });
+
+  it('keeps its record while a provider does not respond', async () => {
+    const { one, records, ...components } = createHarness();
+    await launchFleet(components, parts, 5, forever);
+    const deaf: MemoryCloud = { ...one, list: async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] }) };
+    const clouds = new Map([...components.clouds, ['one', deaf]]);
+    const left = await terminateFleet({ ...components, clouds }, records.get('r1') as FleetRecord);
+    expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_DOWN']);
+    expect(records.has('r1')).toBe(true);
+  });
+});
+
+/** Runs a launcher that is killed at call `at`, then reaps its fleet. Returns the number of calls made and what is left. */
+async function launchAndReap(at: number, when: 'before' | 'after'): Promise<{ calls: number; left: number; isForgotten: boolean }> {
+  const killer = new CallKiller(at, when);
+  const { one, two, records, ...components } = createHarness({ killer, lagLooks: 5 });
+  const life = launchFleet(components, parts, 5, forever).then((launched) =>
+    launched.ok ? terminateFleet(components, launched.value.record) : [],
+  );
+  await life.catch((error: unknown) => {
+    if (!(error instanceof Killed)) throw error;
+  });
+  // A new process starts with only the journal.
+  for (const cloud of [one, two]) cloud.revive();
+  const record = records.get('r1');
+  if (record !== undefined) await terminateFleet(components, record);
+  return { calls: killer.calls, left: one.machines.size + two.machines.size, isForgotten: records.size === 0 };
+}
+
+describe('a launcher that dies', () => {
+  it('at any call leaves nothing that cannot be found from its record', async () => {
+    const { calls, left } = await launchAndReap(Number.POSITIVE_INFINITY, 'before');
+    expect(left).toBe(0);
+    expect(calls).toBeGreaterThan(12);
+    for (let at = 1; at <= calls; at++) {
+      for (const when of ['before', 'after'] as const) {
+        expect({ at, when, ...(await launchAndReap(at, when)) }).toMatchObject({ left: 0, isForgotten: true });
+      }
+    }
+  });
+
+  it('from a signal during the launch terminates what it had launched', async () => {
+    const { one, two, records, ...components } = createHarness();
+    const controller = new AbortController();
+    const write = components.journal.write;
+    const journal = {
+      ...components.journal,
+      write: (record: FleetRecord) => {
+        write(record);
+        queueMicrotask(() => controller.abort());
+      },
+    };
+    const launched = await launchFleet({ ...components, journal }, parts, 5, controller.signal);
+    expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_INTERRUPTED' }] });
+    expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
+  });
+});
+
+describe('--on', () => {
+  it('parses zones, types and markets in order of preference', () => {
+    expect(parseLaunchRequest('aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+')).toEqual({
+      ok: true,
+      value: {
+        cloud: 'aws',
+        region: 'us-east-1',
+        zones: ['us-east-1a', 'us-east-1b'],
+        machineTypes: ['c7i.large', 'c6i.large'],
+        count: 10,
+        markets: ['spot', 'on-demand'],
+      },
+    });
+    expect(parseLaunchRequest('rackspace:ORD:general1-4=3')).toMatchObject({ ok: true, value: { zones: [], markets: ['on-demand'] } });
+  });
+
+  it.each([
+    ['aws', 'NAME:REGION:TYPE=COUNT'],
+    ['aws:us-east-1:c7i.large=0', '0 instances'],
+    ['aws:us-east-1:c7i.large=5000', '5000 instances'],
+    ['aws:us-east-1:c7i.large=ten', 'NAME:REGION:TYPE=COUNT'],
+    ['aws:us-east-1:c7i.large=1@cheap', "'@cheap' is not a valid market"],
+    ['aws:us east:c7i.large=1', "'us east' is not a valid region, zone or instance type"],
+    ['aws:a/b/c:t=1', "'c' is not a valid region, zone or instance type"],
+  ])('rejects %s', (text, reason) => {
+    const parsed = parseLaunchRequest(text);
+    expect(parsed.ok ? '' : parsed.problems[0]?.message).toContain(reason);
+  });
+
+  it('reports all errors together', () => {
+    const parsed = parseLaunchRequests(['aws:e:t=4000', 'aws:e:t=4000', 'nothing', 'gce:e:t=4000']);
+    expect(parsed.ok ? [] : parsed.problems.map(({ message }) => message)).toMatchObject([
+      expect.stringContaining('twice'),
+      expect.stringContaining('nothing'),
+      expect.stringContaining('12000 instances'),
+    ]);
+    expect(parseLaunchRequests([])).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('--on') }] });
+  });
+});

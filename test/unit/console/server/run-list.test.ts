@@ -1,0 +1,54 @@
+// Tests the run list with folders as runs leave them. A run whose processes were all killed gets the outcome of its
+// rebuilt report, and every run has a start time.
+
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { encodeWindow } from '../../../../node/stats/window-codec.ts';
+import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
+import { createRunList, type RunList } from '../../../../node/console/server/run-list.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+const ID = '2026-11-28T10-00-00-mine';
+/** No process can have this PID, because PIDs end at 2^22. */
+const UNUSED_PID = 2 ** 22 + 1;
+
+let root: string;
+let list: RunList;
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'quilt-list-'));
+  list = createRunList(root);
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+function measured(pid: number): void {
+  const folder = join(root, 'runs', ID);
+  const run = openRunFolder(folder);
+  const windows = [1, 2, 3].map((number) => makeWindow({ number, durations: { viewers: [5, 7] }, load: [{ active: 2, started: 1 }] }));
+  run.appendWindows(
+    'node-1',
+    windows.map((window) => ({ number: window.number, payload: encodeWindow(window) })),
+  );
+  run.close();
+  writeFileSync(join(folder, 'entries.jsonl'), '{"kind":"phase","body":{"phase":"running","atSwarmMs":2000}}\n{"kind":"pha');
+  const node = join(folder, 'nodes', 'one');
+  mkdirSync(node, { recursive: true });
+  writeFileSync(join(node, 'pid'), `${pid}\n`);
+}
+
+it('lists a run whose processes were all killed with the outcome of its report and a timeline relative to T0', async () => {
+  measured(UNUSED_PID);
+  const [row] = list.runs();
+  expect(row).toMatchObject({ verdict: 'fail', exitCode: 112, startedWallMs: Date.UTC(2026, 10, 28, 10) });
+  const summary = await list.summary(ID);
+  expect(summary).toMatchObject({ ok: true, value: { load: { total: { started: 3 } }, verdict: { exitCode: 112 } } });
+  expect(summary.ok && summary.value.verdict.reasons[0]?.message, 'the same reason').toBe(row?.reason);
+  expect(await list.timeline(ID)).toMatchObject({ ok: true, value: { timeline: { atMs: [-1000, 0, 1000] } } });
+});
+
+it('reports an unknown verdict while one node is still running', async () => {
+  measured(process.pid);
+  expect(list.runs()).toMatchObject([{ verdict: 'unknown', exitCode: null }]);
+  expect(await list.summary(ID)).toMatchObject({ ok: false });
+});

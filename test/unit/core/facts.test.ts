@@ -1,0 +1,36 @@
+// Tests individual rules for deriving facts from the log that the property tests cover only indirectly.
+
+import { describe, expect, it } from 'vitest';
+import { hasLeft } from '../../../node/core/leader.ts';
+import { createSingleNode } from '../../support/swarm/single-node.ts';
+import { createLogBuilder, factsOf } from '../../support/log-builder.ts';
+
+describe('facts', () => {
+  it('clear the released shards of a node when it rejoins, but not those of other nodes', () => {
+    const scribe = createLogBuilder();
+    const claims = [{ shard: 3, epoch: 1 }];
+    for (const node of ['a', 'b']) {
+      scribe.hello(node);
+      scribe.write(node, 'release', { claims, reason: 'leaves' });
+      scribe.write(node, 'bye', { reason: 'leaves' });
+    }
+    expect([...factsOf(scribe.entries).releases]).toEqual(['3.1/a', '3.1/b']);
+    scribe.hello('a', { incarnation: 2 });
+    const facts = factsOf(scribe.entries);
+    expect([...facts.releases]).toEqual(['3.1/b']);
+    expect([facts.leaving, facts.byes].map((set) => [...set])).toEqual([['b'], ['b']]);
+    const { state, receiveEntries } = createSingleNode('z');
+    receiveEntries(scribe.entries);
+    expect(['a', 'b'].map((node) => hasLeft(state, node))).toEqual([false, true]);
+  });
+
+  it('ignore and count commands that are unsigned or stored under the wrong entry kind', () => {
+    const scribe = createLogBuilder();
+    const manifest = scribe.manifest('a');
+    if (manifest.kind !== 'manifest') throw new Error('expected a manifest');
+    scribe.write('a', 'stop', manifest.body);
+    scribe.write('a', 'manifest', { ...manifest.body, signature: new Uint8Array([0]) });
+    const facts = factsOf(scribe.entries);
+    expect([facts.commands.length, facts.ignored]).toEqual([1, 2]);
+  });
+});

@@ -1,0 +1,246 @@
+// Tests every way in which the coordinator ends a run, including the end reason and the exit status of all nodes.
+
+import { describe, expect, it } from 'vitest';
+import { DEFAULT_TIMING } from '../../../node/core/config.ts';
+import { nextHeader } from '../../../node/core/log.ts';
+import type { EndReason, EntryOf, Manifest, NodeId } from '../../../node/core/messages.ts';
+import type { Plan } from '../../../node/plan/plan-types.ts';
+import { unplaceableCause } from '../../../node/runtime/statistics/run-facts.ts';
+import { createStory, manifestOf, planOf, STORY_PLAN, type Story, sealForTests, shardOf, signedForTests } from '../../support/swarm/story.ts';
+
+function submit(story: Story, over: Partial<Manifest> = {}): void {
+  story.until(100);
+  story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf(over) }) });
+}
+
+function started(over: Partial<Manifest> = {}, nodes = 3, plan: Plan = STORY_PLAN): Story {
+  const story = createStory(nodes, plan);
+  submit(story, over);
+  story.until(5000);
+  return story;
+}
+
+const chainIn = (story: Story, node: NodeId) => story.nodes.get(node)?.chain;
+const exits = (story: Story): Record<string, string> =>
+  Object.fromEntries(
+    story.lines.flatMap((line) => {
+      const [, node, exit] = /^ *\d+ (\S+) +exits (\w+)/.exec(line) ?? [];
+      return node === undefined || exit === undefined ? [] : [[node, exit]];
+    }),
+  );
+const phasesOf = (story: Story, node: NodeId): EntryOf<'phase'>[] =>
+  (chainIn(story, node)?.decisions ?? []).filter((entry): entry is EntryOf<'phase'> => entry.kind === 'phase');
+
+/** Returns the decision that ended the run. Later decisions only repeat its reason. */
+function endingOf(story: Story): { reason: EndReason | null; message: string } {
+  const { reason, message } = phasesOf(story, 'seed').find(({ body }) => body.reason !== null)?.body ?? { reason: null, message: '' };
+  return { reason, message };
+}
+
+/** Runs to completion and returns the end reason and the distinct exit statuses. */
+function endOf(story: Story): { reason: EndReason | null; message: string; exits: string[] } {
+  story.until(150_000);
+  expect(story.alive.size, 'all nodes have exited').toBe(0);
+  const { reason, message } = endingOf(story);
+  return { reason, message, exits: [...new Set(Object.values(exits(story)))] };
+}
+
+describe('a run ends', () => {
+  it('when the plan has completed', () => {
+    expect(endOf(started())).toMatchObject({ reason: 'completed', exits: ['pass'] });
+  });
+
+  it('when the expected nodes never join', () => {
+    const story = createStory(3);
+    story.kill('n2');
+    submit(story);
+    const message = '2 of 3 expected nodes joined';
+    expect(endOf(story)).toEqual({ reason: 'capacity-never-reached', message, exits: ['capacityNeverReached'] });
+    expect(story.nowMs()).toBeLessThan(DEFAULT_TIMING.formMsMax + DEFAULT_TIMING.graceMs);
+  });
+
+  it('when no scenario is submitted', () => {
+    const story = createStory(2);
+    expect(endOf(story)).toMatchObject({ reason: 'capacity-never-reached', message: 'no scenario was submitted' });
+  });
+
+  it('before it starts when a shard cannot be placed', () => {
+    const plan = planOf([shardOf(0, { needsMeetings: false }), shardOf(1, { costMillicores: 9999, needsMeetings: false })]);
+    const story = started({}, 2, plan);
+    const message = expect.stringMatching(
+      /^the nodes are too small: [\d.]+ cores needed at the peak, [\d.]+ available; shard 1 cannot be placed: needs 9999 /,
+    );
+    expect(endOf(story)).toMatchObject({ reason: 'unplaceable', message });
+    expect(phasesOf(story, 'seed').map(({ body }) => body.phase)).toEqual(['draining', 'sealed']);
+    expect(story.lines.some((line) => /starts load \d/.test(line))).toBe(false);
+  });
+
+  it.each([
+    ['capacity', { costMillicores: 9999 }],
+    ['constraints', { constraints: { region: 'ap' } }],
+  ])('as unplaceable, and the report has the cause %s', (cause, shard) => {
+    const plan = planOf([shardOf(0, { needsMeetings: false, ...shard })]);
+    const story = started({}, 2, plan);
+    expect(endOf(story)).toMatchObject({ reason: 'unplaceable' });
+    expect(unplaceableCause(story.nodes.get('seed')!, plan)).toBe(cause);
+  });
+
+  it.each(['prepare', 'provision'] as const)('when setup times out: no response to %s', (what) => {
+    const story = createStory(3, STORY_PLAN, [what]);
+    submit(story, { setupMsMax: 5000 });
+    expect(endOf(story)).toMatchObject({ reason: 'setup-failed', message: 'the nodes were not ready within 5 s' });
+  });
+
+  it('normally when waiting for nodes took longer than the setup timeout', () => {
+    const story = createStory(3);
+    story.kill('n2');
+    submit(story, { setupMsMax: 5000 });
+    story.until(20_000);
+    story.join('n3');
+    expect(endOf(story)).toMatchObject({ reason: 'completed', exits: ['pass'] });
+  });
+
+  it.each<[string, Parameters<Story['give']>[1], string]>([
+    ['a plan that cannot be loaded', { type: 'plan-failed', message: 'no such bundle' }, 'no such bundle'],
+    ['a meeting that cannot be created', { type: 'provision-failed', claim: { shard: 0, epoch: 1 }, message: 'HTTP 503' }, 'HTTP 503'],
+    ['workers that cannot run it', { type: 'prepared', claims: [], problem: 'no sipp here' }, 'no sipp here'],
+  ])('when setup fails: %s', (_, event, message) => {
+    const story = createStory(3, STORY_PLAN, ['prepare', 'provision']);
+    submit(story);
+    story.until(2000);
+    story.give('n1', event);
+    story.until(4000);
+    expect(endingOf(story)).toEqual({ reason: 'setup-failed', message });
+  });
+
+  it('when its time limit has passed', () => {
+    const story = started({ wallMsMax: 9000 });
+    expect(endOf(story)).toMatchObject({ reason: 'wall-limit' });
+    expect(phasesOf(story, 'seed').find(({ body }) => body.phase === 'draining')?.body.atSwarmMs).toBeLessThan(9200);
+  });
+
+  it('when a threshold or the scenario aborts it', () => {
+    const story = started();
+    story.give('seed', { type: 'abort-wanted', reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
+    expect(endOf(story)).toMatchObject({ reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
+  });
+
+  it.each(['drain', 'now'] as const)('when the operator stops it: %s', (mode) => {
+    const story = started();
+    story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode, reason: 'enough' }) });
+    expect(endOf(story)).toMatchObject({ reason: 'stopped' });
+  });
+
+  it('normally despite a stop command for another run or with an invalid signature', () => {
+    const story = started();
+    story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'other', mode: 'now', reason: 'enough' }) });
+    const forged = { ...signedForTests({ order: 'stop', runId: 'run', mode: 'now', reason: 'enough' }), signature: new Uint8Array([0]) };
+    story.give('n1', { type: 'order', order: forged });
+    expect(story.nodes.get('n1')?.refused.get('order-without-operator-signature')).toBe(1);
+    expect(endOf(story)).toMatchObject({ reason: 'completed' });
+  });
+});
+
+it('a scout joins the run without a shard or a vote', () => {
+  const story = createStory(3);
+  story.join('scout');
+  submit(story);
+  story.until(5000);
+  const { chain, assignment } = story.nodes.get('seed') ?? {};
+  expect(chain?.phase).toBe('running');
+  expect(chain?.roster.get('scout')).toMatchObject({ role: 'scout', voter: false });
+  expect(new Set(assignment?.owners)).toEqual(new Set(['n0', 'n1', 'n2']));
+  expect(endOf(story)).toMatchObject({ reason: 'completed', exits: ['pass'] });
+});
+
+describe('a node whose instance is reclaimed', () => {
+  const why = { reason: 'the vendor takes the machine back', graceMsMax: 1000 };
+
+  it.each<Partial<Manifest>>([{}, { onNodeLoss: { kind: 'fail' } }, { onNodeLoss: { kind: 'tolerate', percent: 1 } }])(
+    'hands over its shards under any policy, and the run continues: %j',
+    (over) => {
+      const story = started(over);
+      const own = (story.nodes.get('n1')?.assignment?.owners ?? []).filter((owner) => owner === 'n1').length;
+      expect(own).toBeGreaterThan(0);
+      story.give('n1', { type: 'signal', mode: 'leave', why });
+      story.until(15_000);
+      expect(story.lines.some((line) => line.includes(`{event:left,node:n1,claims:${own},reason:${why.reason}}`))).toBe(true);
+      // The handover did not wait for a timeout, and every shard has an owner.
+      expect(story.lines.some((line) => line.includes('event:down,node:n1'))).toBe(false);
+      expect(story.nodes.get('n0')?.assignment?.owners.every((owner) => owner !== null && owner !== 'n1')).toBe(true);
+      story.until(150_000);
+      expect(endingOf(story).reason).toBe('completed');
+      expect(exits(story)).toMatchObject({ n0: 'pass', n1: 'stoppedByOperator', n2: 'pass', seed: 'pass' });
+    },
+  );
+
+  it('does not count as lost after it says hello again, before it is readmitted', () => {
+    const story = started({ onNodeLoss: { kind: 'fail' } });
+    story.give('n1', { type: 'signal', mode: 'leave', why });
+    // The node is marked down within one heartbeat and then exits.
+    story.until(15_000);
+    const { log, config } = story.nodes.get('n1')!;
+    const { voter, role, capabilities, addresses, version } = config;
+    const body = { incarnation: 2, voter, role, capabilities, addresses, version };
+    const hello = sealForTests({ ...nextHeader(log, 'n1'), kind: 'hello', body });
+    story.give('seed', { type: 'message', from: 'n1', message: { type: 'entries', entries: [hello] } });
+    expect(story.nodes.get('seed')?.facts.leaving.has('n1')).toBe(false);
+    story.until(150_000);
+    expect(endingOf(story).reason).toBe('completed');
+  });
+
+  it('ends the run if it was the only load node', () => {
+    const story = started({}, 1);
+    story.give('n0', { type: 'signal', mode: 'leave', why });
+    story.until(150_000);
+    expect(endingOf(story)).toMatchObject({ reason: 'node-lost', message: 'every load node was lost' });
+  });
+});
+
+it('a joiner admitted only by a deposed coordinator is reported as missing', () => {
+  const story = started();
+  const { config, coordinator } = story.nodes.get('n0')!;
+  const { voter, role, capabilities, addresses, version } = config;
+  const body = { incarnation: 1, voter, role, capabilities, addresses, version };
+  const hello = sealForTests({ author: 'x0', seq: 1, prev: '', lamport: 1, kind: 'hello', body });
+  const decision = { author: 'n2', seq: 99 };
+  const claims = [{ shard: 1, epoch: 2 }];
+  const claim = sealForTests({ author: 'x0', seq: 2, prev: hello.hash, lamport: 2, kind: 'claim', body: { decision, claims } });
+  story.give(coordinator!.node, { type: 'message', from: 'x0', message: { type: 'entries', entries: [hello, claim] } });
+  expect(endOf(story).reason).toBe('completed');
+  expect(story.lines.filter((line) => line.includes('starts judge'))).toEqual([expect.stringContaining('node:x0,from:1,to:null')]);
+});
+
+describe('a lost node', () => {
+  it.each<[string, Partial<Manifest>, EndReason]>([
+    ['has its load reassigned', {}, 'completed'],
+    ['ends the run', { onNodeLoss: { kind: 'fail' } }, 'node-lost'],
+    ['is tolerated up to a percentage of the load', { onNodeLoss: { kind: 'tolerate', percent: 90 } }, 'completed'],
+    ['is not tolerated beyond that percentage', { onNodeLoss: { kind: 'tolerate', percent: 1 } }, 'node-lost'],
+  ])('depending on the policy, %s', (_, over, reason) => {
+    const story = started(over);
+    story.kill('n1');
+    expect(endOf(story)).toMatchObject({ reason });
+    const moved = story.lines.some((line) => /starts load \d+\.2 /.test(line));
+    expect(moved).toBe(over.onNodeLoss === undefined);
+  });
+
+  it('whose shards fit nowhere else is reported once, by the coordinator', () => {
+    const plan = planOf([0, 1].map((id) => shardOf(id, { costMillicores: 1200, needsMeetings: false })));
+    const story = started({}, 2, plan);
+    story.kill('n1');
+    story.until(20_000);
+    const told = story.lines.filter((line) => line.includes('no longer fits on any node: needs 1200 millicores'));
+    expect(told.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
+  });
+
+  it('ends the run under any policy if it was the last one', () => {
+    const story = started({}, 2, { ...STORY_PLAN, durationMs: 40_000 });
+    // A seed and two nodes keep quorum for only one loss, so the second node leaves gracefully.
+    story.kill('n0');
+    story.until(25_000);
+    story.give('n1', { type: 'signal', mode: 'leave' });
+    story.until(30_000);
+    expect(endingOf(story)).toEqual({ reason: 'node-lost', message: 'every load node was lost' });
+  });
+});

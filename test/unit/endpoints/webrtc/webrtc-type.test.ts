@@ -1,0 +1,92 @@
+// Tests the parts of the `webrtc` endpoint type that need no network: option validation, cost, allowed targets and
+// speaking turns.
+
+import { expect, it } from 'vitest';
+import { createRng } from '../../../../node/base/rng.ts';
+import type { EndpointType } from '../../../../node/api/endpoint.ts';
+import { iceServersIn } from '../../../../node/endpoints/webrtc/http-fields.ts';
+import { endpointType } from '../../../../node/endpoints/webrtc/index.ts';
+import { RoomRoster } from '../../../../node/endpoints/webrtc/roster.ts';
+import { isTurnOf } from '../../../../node/endpoints/webrtc/speaker-turns.ts';
+import { parseScenario } from '../../../../node/scenario/parse.ts';
+import { renderProblems } from '../../../../node/base/yaml/problems.ts';
+import { quickScenario } from '../../../../node/scenario/quick.ts';
+
+const read = (text: string) => parseScenario(text, 'a.yaml', { endpointTypes: [endpointType as EndpointType<unknown>] });
+const scenarioOf = (behavior: string): string =>
+  `name: a\ngroups:\n  a:\n    type: webrtc\n    load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }\n    behavior: { ${behavior} }`;
+
+function groupOf(text: string) {
+  const result = read(text);
+  if (!result.ok) throw new Error(renderProblems(result.problems));
+  return result.value.groups[0];
+}
+
+const WHIP = 'whip: { url: http://a/ }';
+const ECHO = 'janus: { url: ws://a/, plugin: echotest }';
+
+it.each([
+  ['publish: audio', 'one signaling protocol: custom, janus, livekit, whep, whip'],
+  [`${WHIP}, ${ECHO}`, 'exactly one signaling protocol:'],
+  [`${WHIP}, publish: camera-360`, 'camera-360p'],
+  [`${WHIP}, publish: { video: { fps: 3 } }`, 'fps'],
+  [`${WHIP}, publish: viewer`, 'whip requires the endpoint to publish'],
+  [`${WHIP}, subscribe: 1`, 'whip has no publishers to subscribe to'],
+  [`${WHIP}, data: { rate: 1 }`, 'whip does not support data channels'],
+  [`${WHIP}, publish: screen, turns: { every: 1s }`, 'turns requires the endpoint to publish audio'],
+  [`${WHIP}, ice: { servers: [{ url: 'turn:a' }] }`, 'needs username and credential'],
+  ['whep: { url: http://a/ }, publish: audio', 'whep does not accept audio'],
+  [`${ECHO}, ice: { relayOnly: true }`, 'no TURN relay is configured'],
+  ['janus: { url: http://a/, plugin: echotest }', 'ws://'],
+  ['janus: { url: ws://a/, plugin: videoroom }', 'the other plugins need one'],
+  ['livekit: { url: ws://a/, apiKey: a }', 'apiKey, apiSecret and room'],
+  ['custom: { steps: [{ url: http://a/ }] }', 'no step sends a description'],
+  ['custom: { steps: [{ text: hello }] }', 'messages need a WebSocket'],
+  ["custom: { steps: [{ url: http://a/, text: '${sdp.offer}' }] }", 'no step captures the answer'],
+])('rejects %s', (behavior, words) => {
+  const result = read(scenarioOf(behavior));
+  expect(result.ok ? '' : result.problems.map(({ message, hint, key }) => `${key} ${message} ${hint}`).join()).toContain(words);
+});
+
+it('derives its cost from the packet rate in both directions', () => {
+  const group = groupOf(scenarioOf(`${ECHO}, publish: { video: { rate: 160kbit, frameRate: 20 } }`));
+  expect(group?.costMillicores).toBeCloseTo(0.1 + 2 * (50 + 20) * 0.016);
+});
+
+it('may send to any port of the signaling host, and to its ICE servers', () => {
+  const group = groupOf(scenarioOf(`${ECHO}, ice: { servers: [{ url: 'turns:b', username: u, credential: p }] }`));
+  expect(group?.targets).toEqual(['ws://a/', 'a:*', 'b:5349']);
+});
+
+it.each([
+  ['whep://a:8889/live?x=1', { whep: { url: 'http://a:8889/live?x=1' } }],
+  ['WHIPS://a/live', { whip: { url: 'https://a/live' } }],
+])('%s is a whole scenario', (address, behavior) => {
+  expect(groupOf(quickScenario(address, {}))?.behavior).toMatchObject(behavior);
+});
+
+it('a scenario generated from a URL fails on a stalled stream', () => {
+  expect(quickScenario('whep://a/live', {})).toContain('webrtc_bitrate: p(5)>0');
+});
+
+it('parses ICE servers from Link headers', () => {
+  const fields = [
+    '<stun:a>; rel=ice-server, <https://b>; rel="next"',
+    '<turn:c?transport=udp>; rel="ice-server"; username="<u>, v"; credential="p;\\""',
+  ];
+  expect(iceServersIn(fields)).toEqual([{ url: 'stun:a' }, { url: 'turn:c?transport=udp', username: '<u>, v', credential: 'p;"' }]);
+});
+
+it('gives each turn to one participant, and every participant a turn', () => {
+  const names = ['c', 'a', 'b'];
+  expect([0, 1, 2, 3].map((turn) => names.filter((name) => isTurnOf(name, names, turn)))).toEqual([['a'], ['b'], ['c'], ['a']]);
+});
+
+it('keeps its chosen publishers, and replaces one that leaves', () => {
+  const roster = new RoomRoster<string>();
+  for (const id of 'abcd') roster.set(id, id);
+  const choose = () => roster.choose(2, (id) => id !== 'd', createRng(1));
+  const [gone = '', kept] = choose();
+  roster.delete(gone);
+  expect(choose()).toEqual([kept, [...'abc'].find((id) => id !== gone && id !== kept)]);
+});

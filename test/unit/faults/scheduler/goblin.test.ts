@@ -1,0 +1,213 @@
+// Tests faults across a whole swarm on a virtual clock: which nodes inject a fault and when, what delays a fault or the
+// load, searches, operator commands, and that no other party can inject a fault.
+
+import { describe, expect, it } from 'vitest';
+import { createRng } from '../../../../node/base/rng.ts';
+import { wrapFaultReport } from '../../../../node/core/messages.ts';
+import { permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
+import { canSwarmSurvive, peerContextOf } from '../../../../node/faults/scheduler/host-selection.ts';
+import { bandsOf } from '../../../../node/results/aggregate/notes.ts';
+import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
+import {
+  createFaultSchedulerHarness,
+  type FaultSchedulerHarnessInit,
+  failedThreshold,
+  faultOf,
+  type RecordedInjection,
+} from '../../../support/faults/fault-scheduler-harness.ts';
+
+const steady = [failedThreshold('<')];
+const ALL = { share: 1 };
+const lengthOf = ({ fromMs, toMs }: RecordedInjection): number => (toMs ?? Number.POSITIVE_INFINITY) - fromMs;
+
+async function runToEnd(init: FaultSchedulerHarnessInit): Promise<ReturnType<typeof createFaultSchedulerHarness>> {
+  const swarm = createFaultSchedulerHarness(init);
+  await swarm.until();
+  return swarm;
+}
+
+describe('a scheduled fault', () => {
+  it('is injected on all matching hosts at its scheduled time, and is annotated as a band', async () => {
+    const { deeds, notes, view } = await runToEnd({ zones: 'abb', faults: [faultOf('zone', { where: [{ zone: 'b' }], pick: ALL })] });
+    expect(deeds.map(({ node, fromMs, toMs }) => `${node} ${fromMs} ${toMs}`).sort()).toEqual(['scout1 10000 12000', 'scout2 10000 12000']);
+    expect(bandsOf(notes, new Set(['fault']))).toMatchObject([{ fromMs: 10_000, toMs: 12_000 }]);
+    expect(peerContextOf(view).peers).toContainEqual({ labels: { host: 'scout0', zone: 'a' }, addresses: ['10.0.0.3'] });
+    expect([...view.facts.done.keys()]).toContain('scout0');
+  });
+
+  it('picks hosts deterministically from the seed', async () => {
+    const picked: string[] = [];
+    for (const seed of [1, 1, 2, 3]) {
+      const swarm = createFaultSchedulerHarness({
+        zones: 'aaaa',
+        seed,
+        faults: [faultOf('half', { pick: { share: 0.5 }, when: { kind: 'at', atMs: 0 } })],
+      });
+      await swarm.until(2000);
+      expect(swarm.deeds).toHaveLength(2);
+      picked.push(String(swarm.deeds.map(({ node }) => node).sort()));
+    }
+    expect(picked[1]).toBe(picked[0]);
+    expect(new Set(picked).size).toBeGreaterThan(1);
+  });
+
+  it('is skipped if the target is not in its steady state', async () => {
+    const { deeds, plays } = await runToEnd({ steady, faults: [faultOf('one')], isFailing: () => true });
+    expect(deeds).toEqual([]);
+    expect(plays()[0]?.skipped).toEqual({ cause: 'unsteady', why: expect.stringContaining('failed rate<0.01, observed 50') });
+  });
+
+  it('follows another fault once the steady state is restored', async () => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 8000 } })];
+    const { deeds } = await runToEnd({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
+    expect(Math.abs((deeds[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
+  });
+
+  it('waits for its threshold', async () => {
+    const faults = [faultOf('one', { when: { kind: 'after-thresholds', thresholds: [failedThreshold('>')], waitMs: 0 } })];
+    const { deeds } = await runToEnd({ faults, isFailing: (atMs) => atMs >= 12_000 });
+    expect(deeds[0]?.fromMs).toBeGreaterThan(12_000);
+    expect(deeds[0]?.fromMs).toBeLessThan(18_100);
+    expect((await runToEnd({ faults })).plays()).toMatchObject([{ dueSwarmMs: null }]);
+  });
+
+  it('counts as not recovered if the run ends before recovery', async () => {
+    const { plays } = await runToEnd({ steady, faults: [faultOf('one', { recoverMsMax: 60_000 })], isFailing: (atMs) => atMs > 10_000 });
+    expect(plays()[0]?.settled).toMatchObject({ isSteady: false });
+  });
+
+  it('is inconclusive if the load ends at the same time', async () => {
+    const { plays } = await runToEnd({ steady, faults: [faultOf('one', { forMs: 19_000 })] });
+    expect(plays()[0]?.settled).toMatchObject({ isSteady: false, why: expect.stringContaining('make the run longer') });
+  });
+
+  it.each([1, 2])('predicts whether the swarm survives the loss of %i of three voters', async (count) => {
+    const swarm = createFaultSchedulerHarness({ zones: '', faults: [faultOf('lose', { actor: 'load', pick: { count } })] });
+    await swarm.until(9000);
+    expect(canSwarmSurvive(swarm.view, swarm.plays()[0]?.id ?? '')).toBe(count === 1);
+  });
+
+  it('is healed when the load ends, and the verdict waits for the heal', async () => {
+    const swarm = createFaultSchedulerHarness({ faults: [faultOf('long', { forMs: 90_000 })], healMs: 5000 });
+    await swarm.stepWhile(() => swarm.view.chain.phase !== 'sealed');
+    expect(swarm.deeds[0]?.toMs).toBeLessThan(31_000);
+    expect(swarm.plays()[0]?.hosts).toMatchObject([{ state: 'healed' }]);
+  });
+
+  it('prevents later faults if it cannot be healed', async () => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 20_000 } })];
+    const { plays } = await runToEnd({ faults, healOutcome: { is: 'stuck', why: 'no', commands: ['kill -CONT 7'] } });
+    expect(plays()).toMatchObject([{ hosts: [{ state: 'stuck', commands: ['kill -CONT 7'] }] }, { dueSwarmMs: null }]);
+  });
+
+  it('is unconfirmed when its host dies, and the run continues', async () => {
+    const swarm = createFaultSchedulerHarness({
+      zones: 'a',
+      faults: [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 25_000 } })],
+    });
+    await swarm.until(11_000);
+    swarm.story.kill('scout0');
+    await swarm.until();
+    expect(swarm.plays()).toMatchObject([{ hosts: [{ state: 'unconfirmed' }] }, { skipped: { cause: 'nobody' } }]);
+    expect(swarm.view.chain.endReason).toBe('completed');
+  });
+
+  it('that kills a node has it removed after seven seconds, before its lease expires', async () => {
+    const swarm = createFaultSchedulerHarness({ zones: '', faults: [faultOf('lost', { type: 'lose-node', actor: 'load' })] });
+    await swarm.until(10_100);
+    const lost = swarm.deeds[0]!.node;
+    swarm.story.kill(lost);
+    await swarm.until(15_000);
+    expect(swarm.story.nodes.get('seed')?.chain.down).toEqual(new Set());
+    await swarm.until(18_000);
+    expect(swarm.story.nodes.get('seed')?.chain.down).toEqual(new Set([lost]));
+  });
+
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])('is injected exactly once regardless of when the coordinator dies (seed %i)', async (seed) => {
+    const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 0 } })];
+    const swarm = createFaultSchedulerHarness({ seed, steady, faults, durationMs: 40_000 });
+    await swarm.until(5000 + createRng(seed).below(15_000));
+    swarm.story.kill('seed');
+    await swarm.until();
+    expect(swarm.deeds.map((deed) => `${deed.name} ${lengthOf(deed)}`)).toEqual(['one 2000', 'two 2000']);
+  });
+});
+
+describe('a search', () => {
+  it('doubles the duration until the target does not recover', async () => {
+    const faults = [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })];
+    const isFailing = (_atMs: number, deeds: readonly RecordedInjection[]): boolean => deeds.some((deed) => lengthOf(deed) > 5000);
+    const { deeds, plays } = await runToEnd({ steady, faults, isFailing, durationMs: 90_000 });
+    expect(deeds.map(lengthOf)).toEqual([2000, 4000, 8000]);
+    expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([true, true, false]);
+  });
+
+  it('adds hosts up to its limit', async () => {
+    const faults = [faultOf('more', { search: { grow: 'hosts', pickMax: ALL } })];
+    const { plays } = await runToEnd({ zones: 'aaa', steady, faults, durationMs: 60_000 });
+    expect(plays().map(({ hosts }) => hosts.length)).toEqual([1, 2, 3]);
+  });
+
+  it('ends when the operator heals', async () => {
+    const swarm = createFaultSchedulerHarness({ steady, faults: [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })] });
+    await swarm.until(10_500);
+    swarm.order({ do: 'heal', id: 'h', name: null });
+    await swarm.until();
+    expect(swarm.deeds.map((deed) => lengthOf(deed) < 1500)).toEqual([true]);
+  });
+});
+
+describe('the load', () => {
+  it('waits for the scout that a fault needs', async () => {
+    const swarm = createFaultSchedulerHarness({ zones: 'a', faults: [faultOf('one', { where: [{ zone: 'b' }] })] });
+    await swarm.stepWhile(() => swarm.story.nowMs() < 10_000);
+    expect(swarm.view).toMatchObject({ startBlocker: 'waiting for a scout with zone=b, for one', chain: { phase: 'claiming' } });
+    swarm.scout('scout-late', 'b');
+    await swarm.until();
+    expect(swarm.deeds).toMatchObject([{ node: 'scout-late' }]);
+  });
+
+  it.each([
+    [{ scoutsExpected: 3 }, 'the nodes were not ready within 20 s: waiting for scouts: 2 of 3 have joined'],
+    [{ rejectingNodes: ['scout1'] }, 'one is refused by scout1: its file does not allow pause'],
+  ])('does not start with %j', async (init, message) => {
+    const { story, view } = await runToEnd({ ...init, faults: [faultOf('one', { pick: ALL })] });
+    expect(view.chain).toMatchObject({ t0SwarmMs: null, endReason: 'setup-failed' });
+    expect(story.lines.join('\n')).toContain(message);
+  });
+
+  it.each(['scout0', 'scout1'])('starts when %s rejects a fault that another scout allows', async (node) => {
+    const { deeds } = await runToEnd({ rejectingNodes: [node], faults: [faultOf('one')] });
+    expect(deeds.map((deed) => deed.node !== node)).toEqual([true]);
+  });
+});
+
+describe('authority', () => {
+  const far = faultOf('far', { where: [{ zone: 'a' }], when: { kind: 'at', atMs: 99_000 } });
+
+  it('lets the operator inject a fault, once per command', async () => {
+    const swarm = createFaultSchedulerHarness({ faults: [far] });
+    for (const atMs of [1000, 10_000]) {
+      await swarm.until(atMs);
+      swarm.order({ do: 'break', id: 'b', fault: 'far' });
+    }
+    await swarm.until();
+    expect(swarm.deeds).toMatchObject([{ name: 'far', node: 'scout0' }]);
+  });
+
+  it('ignores members, and limits the coordinator to the hosts that the operator selected', async () => {
+    const swarm = createFaultSchedulerHarness({ faults: [far] });
+    await swarm.until(1000);
+    const cue = { say: 'cue', term: 1, id: swarm.plays()[0]?.id, atSwarmMs: swarm.story.nowMs() + 2000, seed: 0, skipped: null };
+    swarm.story.give('n1', { type: 'word', word: { ...cue, nodes: ['scout0'] } });
+    swarm.story.give('seed', { type: 'word', word: { do: 'break', id: 'b', fault: 'far' } });
+    swarm.story.give('seed', { type: 'word', word: { ...cue, nodes: ['scout1'] } });
+    await swarm.until();
+    expect(swarm.deeds).toEqual([]);
+    expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: "this node does not match the fault's host selection" }] }]);
+  });
+
+  it('needs only wire version 1', () => {
+    expect(bodyShapes.fault(wrapFaultReport('run', permitCommandOf(far)))).toBe(true);
+  });
+});

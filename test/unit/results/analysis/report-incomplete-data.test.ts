@@ -1,0 +1,116 @@
+// Tests that a report claims no more than its run folder supports when facts are missing, seconds have no data, or only
+// individual requests change.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { rebuildReport } from '../../../../node/app/report/rebuild-report.ts';
+import { analyzeRun } from '../../../../node/results/analysis/analyze.ts';
+import { watchRequests } from '../../../../node/results/analysis/change-requests.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
+import { encodeWindow } from '../../../../node/stats/window-codec.ts';
+import { RUN_FILES, windowRecord } from '../../../../node/runtime/run-folder.ts';
+import { sampleFacts } from '../../../support/results/sample-run.ts';
+import { scratchFolder } from '../../../support/results/metric-source-harness.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+const SECONDS = 24;
+const sample = sampleFacts({ t0SwarmMs: 1000, endSwarmMs: 1000 * (SECONDS + 1), missing: [], events: [] });
+const active = Array(SECONDS + 1).fill(10);
+const media = [
+  { name: 'rtp_first_packet', kind: 'trend', unit: 'ms', help: '' },
+  { name: 'rtp_bitrate', kind: 'trend', unit: 'percent', help: '' },
+] as const;
+const facts: SummaryFacts = {
+  ...sample,
+  types: [...sample.types, { type: 'rtp', metrics: media }],
+  nodes: ['a', 'b'].map((node) => ({ ...sample.nodes[1]!, node, name: node, windowLast: 0 })),
+  plannedCurve: { stepMs: 1000, total: active, groups: [{ name: 'viewers', active }] },
+};
+
+type Later = Partial<Record<'homeMs' | 'payMs' | 'firstMs' | 'bitrate' | 'offMs', number>>;
+
+/** `later` overrides values in the second half of the run. */
+const recordsOf = (node: string, later: Later = {}): Uint8Array[] =>
+  Array.from({ length: SECONDS }, (_, second) => {
+    const { homeMs = 40, payMs = 40, firstMs = 2, bitrate = 1, offMs = 0 }: Later = second < SECONDS / 2 ? {} : later;
+    const statistics = createStatistics();
+    const group = statistics.tagged({ group: 'viewers' });
+    for (let count = 0; count < 30; count++) group.trend('http_req_duration', { name: 'GET /' }).record(homeMs);
+    group.trend('http_req_duration', { name: 'GET /pay?key=k9' }).record(payMs);
+    group.trend('rtp_first_packet').record(firstMs);
+    group.trend('rtp_bitrate').record(bitrate);
+    const number = second + 1;
+    const window = makeWindow({ number, startMs: number * 1000 + offMs, load: [{ owned: 5, active: 5 }] });
+    return windowRecord(node, { number, payload: encodeWindow({ ...window, series: statistics.snapshot().series }) });
+  });
+const [ofA, ofB] = [recordsOf('a'), recordsOf('b')];
+
+function write(records: readonly Uint8Array[], known: SummaryFacts | null = facts, place = scratchFolder()): string {
+  mkdirSync(place, { recursive: true });
+  writeFileSync(join(place, RUN_FILES.manifest), JSON.stringify({ runId: facts.runId }));
+  writeFileSync(join(place, RUN_FILES.windows), Buffer.concat(records));
+  if (known !== null) writeFileSync(join(place, RUN_FILES.facts), JSON.stringify({ factsVersion: 1, facts: known, claimsLost: [] }));
+  return place;
+}
+
+async function read(folder: string, windowsMax = 100) {
+  const { onWindow, finish } = watchRequests(facts.types, windowsMax);
+  const run = await rebuildReport(folder, { onWindow });
+  if (!run.ok) throw new Error(run.problems[0]?.message);
+  const analysis = analyzeRun({ ...run.value, requests: finish(run.value.t0SwarmMs) }, run.value.details);
+  const words = [...analysis.summary.verdict.reasons.map(({ message }) => message), ...analysis.missing.map(({ text }) => text)];
+  return { ...analysis, words: words.join('\n') };
+}
+
+it('rebuilds a run whose coordinator was killed from the data of its nodes', async () => {
+  const folder = write([...ofA.slice(0, 9), ...ofB.slice(0, 9)], null);
+  const alone = { ...facts, end: 'coordinator-lost', madeAloneBy: 'a', missing: [{ node: 'b', from: 1, to: null }] } as const;
+  const place = write(ofA, alone, join(folder, 'nodes/a/report'));
+  write(ofB, null, join(folder, 'nodes/b/report'));
+  const { summary, words } = await read(folder);
+  expect(summary).toMatchObject({ integrity: { windows: 2 * SECONDS, duplicates: 0 }, verdict: { exit: 'quorumLost' } });
+  expect(summary.thresholds).toHaveLength(facts.thresholds.length);
+  expect(words).toContain('the windows of a, b,');
+  expect(words).not.toContain('alone');
+  expect((await read(place)).words).toMatch(/unknown whether 50.*only the data that a had/s);
+});
+
+it('keeps the verdict of a run whose facts are damaged', async () => {
+  const folder = write([...ofA, ...ofB]);
+  const { summary } = await read(folder);
+  writeFileSync(join(folder, RUN_FILES.summary), JSON.stringify(summary));
+  writeFileSync(join(folder, RUN_FILES.facts), '{"factsVer');
+  expect(await read(folder)).toMatchObject({
+    summary: { verdict: summary.verdict },
+    words: expect.stringContaining('facts.json is damaged'),
+  });
+});
+
+it.each([
+  ['windows are missing', ofB.toSpliced(8, 8)],
+  ['a clock jumped', recordsOf('b', { offMs: 8000 })],
+  ['a clock was off', recordsOf('b', { offMs: 3_600_000 })],
+])('reports load and throughput as unknown when %s', async (_how, records) => {
+  expect(await read(write([...ofA, ...records]))).toMatchObject({ changes: [], words: expect.stringContaining('it is unknown whether') });
+});
+
+it('reports load and throughput when a node was lost', async () => {
+  const nodes = facts.nodes.with(1, { ...facts.nodes[1]!, state: 'lost' });
+  const folder = write([...ofA, ...ofB.slice(0, 12)], { ...facts, nodes, missing: [{ node: 'b', from: 13, to: null }] });
+  expect(await read(folder)).toMatchObject({ changes: [{ aspect: 'throughput' }], words: expect.stringContaining('no node ran') });
+});
+
+it.each<[Later, string[]]>([
+  [{ payMs: 200 }, ['http_req_duration p50 of GET /pay?key=...']],
+  [{ payMs: 200, homeMs: 190 }, ['http_req_duration p50 of viewers']],
+  [{ firstMs: 0, bitrate: 0.982 }, []],
+  [{ bitrate: 0.9 }, ['rtp_bitrate p50 of viewers']],
+])('reports a step to %o as %j', async (later, told) => {
+  expect((await read(write(recordsOf('a', later)))).changes.map(({ what }) => what)).toEqual(told);
+});
+
+it('skips per-request analysis in a large run', async () => {
+  expect((await read(write(recordsOf('a', { payMs: 200 })), SECONDS - 1)).changes).toEqual([]);
+});

@@ -1,0 +1,39 @@
+// Tests how a node's measurements in a tainted window determine the taint cause of the run.
+
+import { describe, expect, it } from 'vitest';
+import { mostFrequentTaintCause, TAINT_CAUSES, type TaintCause } from '../../../../node/results/schemas/taint-causes.ts';
+import { createHealthMonitor } from '../../../../node/runtime/telemetry/health.ts';
+import type { WorkerHealth } from '../../../../node/runtime/worker/protocol.ts';
+
+const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340, latenessMsP99: 300, socketDrops: 0, tainted: [] };
+const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
+
+/** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. */
+function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0]): TaintCause | undefined {
+  const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4 });
+  monitor.add(0, { ...STALLED, loopDelayMsMax: 1, latenessMsP99: 1 }, started(starts[0]));
+  expect(monitor.take(1000).tainted).toEqual([]);
+  monitor.add(0, { ...STALLED, ...health }, started(starts[1]));
+  return mostFrequentTaintCause(Object.fromEntries(monitor.take(2000).tainted.map((reason) => [reason, 1])));
+}
+
+describe('the cause of a tainted window', () => {
+  it.each<[string, TaintCause | undefined, Partial<WorkerHealth>, [number, number]?]>([
+    ['a worker that uses little CPU and waits for a core', 'other-programs', { cpuCores: 0.08, cpuWaitCores: 0.5 }],
+    ['a worker that uses a whole core', 'saturated', { cpuCores: 0.98, cpuWaitCores: 0.01 }],
+    ['2,000 endpoints that start together', 'burst', { cpuWaitCores: 0.2 }, [0, 2000]],
+    ['the same on a machine that others keep busy', 'other-programs', { cpuCores: 0.15, cpuWaitCores: 0.7 }, [0, 2000]],
+    ['a steady arrival rate that fills a core', 'saturated', { cpuCores: 0.98 }, [2000, 2000]],
+    ['a stall without CPU use or waiting', 'paused', { cpuCores: 0.01, loopDelayMsMax: 900 }],
+    ['packets dropped while the CPU is free', 'socket-drops', { loopDelayMsMax: 2, latenessMsP99: 1, socketDrops: 5 }],
+    ['one long operation in an idle worker', undefined, {}],
+  ])('of %s is %s', (_, cause, health, starts) => {
+    expect(causeOf(health, starts)).toBe(cause);
+  });
+});
+
+it('a run takes the cause of most of its tainted windows', () => {
+  const { burst, saturated } = TAINT_CAUSES;
+  expect(mostFrequentTaintCause({ 'worker stalled': 9, [burst.reason]: 1, [saturated.reason]: 8 })).toBe('saturated');
+  expect(mostFrequentTaintCause({ 'worker stalled': 9 })).toBeUndefined();
+});

@@ -1,0 +1,57 @@
+// Tests the warnings about redirects: requests that end at a login page, and a single URL that redirects to another page.
+
+import { expect, it } from 'vitest';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { isLoginPage, redirectNotes } from '../../../../node/results/summary/redirect-notes.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+/** Records each request 100 times, `count` of them redirected to `to`, and returns the warnings. */
+function warningsFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
+  const statistics = createStatistics();
+  const recorder = statistics.tagged({ group: 'people' });
+  for (const [name, led] of Object.entries(requests)) {
+    recorder.counter('http_reqs', { name, status: '200' }).add(100);
+    if (led === null) continue;
+    recorder.counter('http_reqs', { name, status: '302' }).add(led[1]);
+    recorder.counter('http_reqs_redirected', { name, to: led[0] }).add(led[1]);
+  }
+  const aggregate = createAggregate({ isWinner: () => true });
+  addWindowToAggregate(aggregate, 'node-1', {
+    ...makeWindow({ number: 1, load: [{ owned: 1, active: 1 }] }),
+    series: statistics.snapshot().series,
+  });
+  return redirectNotes(aggregate, 'people');
+}
+
+it.each<[string, Parameters<typeof warningsFor>[0], string[]]>([
+  ['nothing was redirected', { 'GET /': null }, []],
+  [
+    'a single URL redirects to another',
+    { 'GET /': ['http://h/home', 100] },
+    ['GET / redirects to http://h/home, and the metrics describe that page (people)'],
+  ],
+  [
+    'a single URL redirects to a login page',
+    { 'GET /': ['http://h/login', 100] },
+    [
+      'GET / redirects to http://h/login, and the metrics describe that page, which looks like a login page: the endpoints were probably not logged in (people)',
+    ],
+  ],
+  [
+    'a page of a journey needs a login',
+    { 'GET /': null, 'GET /me': ['http://h/users/sign_in', 100] },
+    ['GET /me redirects to http://h/users/sign_in, which looks like a login page: the endpoints were probably not logged in (people)'],
+  ],
+  ['a journey follows an expected redirect', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
+  ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
+  ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
+])('%s', (_, requests, wanted) => {
+  expect(warningsFor(requests)).toEqual(wanted);
+});
+
+it('recognizes a login page by its URL', () => {
+  const are = ['/login', '/wp-login.php?x=1', '/Account/LogOn', '/oauth2/authorize', '/auth', '/sessions/session/new'];
+  const areNone = ['/', '/blog/insights', '/cataloginfo', '/authors', '/home?next=/login', '/signing'];
+  expect([...are, ...areNone].filter(isLoginPage)).toEqual(are);
+});

@@ -1,0 +1,152 @@
+import { describe, expect, it } from 'vitest';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
+import type { MetricDeclaration, Series } from '../../../../node/stats/stats-types.ts';
+import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
+import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+const METRICS: readonly MetricDeclaration[] = [
+  ...BUILTIN_METRICS,
+  { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '' },
+  { name: 'bytes', kind: 'counter', unit: 'bytes', help: '' },
+  { name: 'rooms_open', kind: 'gauge', unit: 'count', help: '' },
+];
+
+function threshold(selectorText: string, expressionText: string, more: Partial<Threshold> = {}): Threshold {
+  const selector = parseSelector(selectorText);
+  const expression = parseExpression(expressionText);
+  if (!selector.ok || !expression.ok) throw new Error(`bad threshold in a test: ${selectorText} ${expressionText}`);
+  return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0, ...more };
+}
+
+/** Two nodes and two groups, with durations of 1 to 100 ms for viewers and 1000 ms for speakers. */
+function aggregateOfTwo() {
+  const aggregate = createAggregate({ isWinner: () => true });
+  const durations = Array.from({ length: 100 }, (_, index) => index + 1);
+  addWindowToAggregate(
+    aggregate,
+    'a',
+    makeWindow({
+      number: 1,
+      durations: { viewers: durations.slice(0, 50), speakers: [1000] },
+      counters: { bytes: 600 },
+      checks: [true, true, true, false],
+      gauge: 3,
+      errors: [{ side: 'target', group: 'viewers', cause: 'timeout', count: 4, example: '' }],
+      load: [
+        { owned: 10, active: 10, started: 10 },
+        { group: 'speakers', owned: 2, active: 1, started: 1, failed: 1 },
+      ],
+    }),
+  );
+  addWindowToAggregate(
+    aggregate,
+    'b',
+    makeWindow({ number: 1, durations: { viewers: durations.slice(50) }, gauge: 4, load: [{ owned: 7, active: 6, started: 7 }] }),
+  );
+  return aggregate;
+}
+
+const evaluate = (selector: string, expression: string) =>
+  evaluateThresholds(aggregateOfTwo(), [threshold(selector, expression)], { elapsedMs: 2000, metrics: METRICS })[0]!;
+
+describe('a threshold', () => {
+  it.each([
+    ['http_req_duration{group:viewers}', 'p(95)<96', 'pass', 95.0],
+    ['http_req_duration{group:viewers}', 'p(95)<95', 'fail', 95.0],
+    ['http_req_duration{group:viewers}', 'max<=100', 'pass', 100],
+    ['http_req_duration{group:viewers}', 'min==1', 'pass', 1],
+    ['http_req_duration{group:viewers}', 'avg<50.6', 'pass', 50.5],
+    ['http_req_duration{group:viewers}', 'med<51', 'pass', 50],
+    ['http_req_duration{group:viewers,status:200}', 'count==100', 'pass', 100],
+    ['http_req_duration', 'count==101', 'pass', 101],
+    ['http_req_duration', 'max<1000', 'fail', 1000],
+    ['bytes', 'count==600', 'pass', 600],
+    ['bytes', 'rate>=300', 'pass', 300],
+    ['checks', 'rate>0.9', 'fail', 0.75],
+    ['checks', 'rate>90', 'fail', 0.75],
+    ['checks', 'rate > 70 %', 'pass', 0.75],
+    ['checks', 'rate<1', 'pass', 0.75],
+    ['rooms_open', 'value==7', 'pass', 7],
+    ['ep_active', 'value==17', 'pass', 17],
+    ['ep_active{group:speakers}', 'max==1', 'pass', 1],
+    ['ep_started', 'count==18', 'pass', 18],
+    ['ep_failed{group:speakers}', 'count<1', 'fail', 1],
+    ['errors{cause:timeout}', 'count<5', 'pass', 4],
+    ['errors', 'count<4', 'fail', 4],
+  ] as const)('%s %s: %s', (selector, expression, state, observed) => {
+    const result = evaluate(selector, expression);
+    expect(result.state).toBe(state);
+    expect(result.observed).toBeCloseTo(observed, 1);
+  });
+
+  it.each([
+    ['http_req_duration{group:nobody}', 'p(95)<200', 'no-samples', null],
+    ['http_req_duration{group:nobody}', 'count<1', 'no-samples', null],
+    ['checks{check:never}', 'rate<0.5', 'no-samples', null],
+    ['rooms_open{group:nobody}', 'value<9', 'no-samples', null],
+    ['ep_active{group:nobody}', 'max<9', 'no-samples', null],
+    ['bytes{group:nobody}', 'count<1', 'pass', 0],
+    ['bytes{group:nobody}', 'count>0', 'fail', 0],
+    ['errors{cause:dns}', 'count==0', 'pass', 0],
+  ] as const)('without samples: %s %s is %s', (selector, expression, state, observed) => {
+    expect(evaluate(selector, expression)).toMatchObject({ state, observed });
+  });
+
+  it('shows a rate as a percentage, the count of a trend as a count, and times in ms', () => {
+    expect(evaluate('checks', 'rate>0').unit).toBe('percent');
+    expect(evaluate('http_req_duration', 'count>0').unit).toBe('count');
+    expect(evaluate('http_req_duration', 'p(50)>0').unit).toBe('ms');
+  });
+});
+
+it('computes the peak of concurrent endpoints, and ignores seconds without load', () => {
+  const aggregate = createAggregate({ isWinner: () => true });
+  // The windows of the two nodes are offset. For half of second 3 the level is 50 instead of 5.
+  for (const [node, phaseMs] of [
+    ['a', 100],
+    ['b', 700],
+  ] as const) {
+    for (let number = 1; number <= 8; number++) {
+      const level = number < 8 ? 5 : 0;
+      const highest: Series[] = ['ep_active', 'ep_planned'].map((metric) => ({
+        metric,
+        tags: {},
+        data: { kind: 'gauge', last: level, min: level, max: number === 3 ? 50 : level },
+      }));
+      const window = makeWindow({ number, startMs: number * 1000 + phaseMs, load: [{ owned: level, active: level }] });
+      addWindowToAggregate(aggregate, node, { ...window, series: highest });
+    }
+  }
+  const wanted = ['max==100', 'min==10', 'value==0'].flatMap((expression) => [
+    threshold('ep_active', expression),
+    threshold('ep_planned', expression),
+  ]);
+  const results = evaluateThresholds(aggregate, wanted, { elapsedMs: 8000, metrics: METRICS });
+  expect(results.map(({ observed }) => observed)).toEqual([100, 100, 10, 10, 0, 0]);
+});
+
+describe('abortOnFail', () => {
+  const failing = threshold('http_req_duration', 'max<1000', { abortOnFail: true, delayAbortEvalMs: 5000 });
+  it('waits for its delay, then names the threshold', () => {
+    expect(abortingThreshold(aggregateOfTwo(), [failing], { elapsedMs: 4999, metrics: METRICS })).toBeNull();
+    expect(abortingThreshold(aggregateOfTwo(), [failing], { elapsedMs: 5000, metrics: METRICS })?.selector).toBe('http_req_duration');
+  });
+
+  it('waits for a growing value to reach a lower limit, but aborts immediately when it exceeds an upper limit', () => {
+    const stands = (expression: string) => {
+      const asked = threshold('http_req_duration', expression, { abortOnFail: true });
+      const facts = { elapsedMs: 2000, metrics: METRICS };
+      return [abortingThreshold(aggregateOfTwo(), [asked], facts) !== null, evaluateSettled(aggregateOfTwo(), [asked], facts).length];
+    };
+    for (const later of ['count>1000000', 'count>=1000000', 'count==1000000', 'max>1000000']) expect(stands(later)).toEqual([false, 0]);
+    for (const never of ['count<1', 'count==0', 'max<0', 'p(95)>1000000']) expect(stands(never)).toEqual([true, 1]);
+  });
+
+  it('never aborts for a threshold without the flag, or for missing samples', () => {
+    const gentle = { ...failing, abortOnFail: false };
+    const silent = threshold('http_req_duration{group:nobody}', 'p(95)<1', { abortOnFail: true });
+    expect(abortingThreshold(aggregateOfTwo(), [gentle, silent], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
+  });
+});

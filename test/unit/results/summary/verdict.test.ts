@@ -1,0 +1,229 @@
+import { describe, expect, it } from 'vitest';
+import { EXIT, type ExitName } from '../../../../node/base/errors.ts';
+import type { EndReason } from '../../../../node/core/messages.ts';
+import { scaleCommandsText } from '../../../../node/results/summary/scale-command-text.ts';
+import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { computeVerdict, type GroupVerdictFacts, VERDICT_TABLE, type VerdictFacts } from '../../../../node/results/summary/verdict.ts';
+
+const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({
+  group: 'phones',
+  livesDue: 1000,
+  livesStarted: 1000,
+  livesFinished: 1000,
+  livesFailed: 0,
+  activePeakPlanned: 100,
+  missing: null,
+  unanswered: 0,
+  outages: [],
+  errorSummary: '',
+  ...changes,
+});
+const groups = (...changes: Partial<GroupVerdictFacts>[]): Pick<VerdictFacts, 'groups'> => ({ groups: changes.map(group) });
+const missing = (share: number) => groups({ missing: { share, seconds: 9, endpoints: 24 } });
+
+const result = (state: ThresholdResult['state']): ThresholdResult => ({
+  selector: 'http_req_duration',
+  expression: 'p(95)<200',
+  unit: 'ms',
+  observed: state === 'no-samples' ? null : 250,
+  limit: 200,
+  state,
+  abortOnFail: false,
+});
+
+const CLEAN: VerdictFacts = {
+  end: 'completed',
+  endMessage: '',
+  thresholds: [result('pass')],
+  ...groups({}),
+  onNodeLoss: { kind: 'reassign' },
+  nodesLoad: 10,
+  nodesLost: 0,
+  nodesLostUnderLoad: 0,
+  windows: 6000,
+  taintedShare: 0,
+  windowsMissing: 0,
+  lostSeconds: 0,
+  contractBreaks: 0,
+  generatorErrors: 0,
+  generatorErrorSummary: '',
+  teardownFailures: 0,
+  faultsNotReverted: 0,
+  orders: '',
+  remarks: [],
+};
+const FAILED = { thresholds: [result('pass'), result('fail')] };
+
+type Case = readonly [what: string, facts: Partial<VerdictFacts>, verdict: 'pass' | 'fail' | 'tainted', exit: ExitName];
+const cases: readonly Case[] = [
+  ['a clean run', {}, 'pass', 'pass'],
+  ['no thresholds', { thresholds: [] }, 'pass', 'pass'],
+  ['a crossed threshold', FAILED, 'fail', 'thresholdFailed'],
+  ['a threshold without samples', { thresholds: [result('no-samples')] }, 'fail', 'thresholdFailed'],
+  ['no endpoints planned', { groups: [] }, 'pass', 'pass'],
+  ['restarts after a loss', { ...groups({ livesStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
+  ['load changed by an operator command', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
+  ['2 % short', groups({ livesStarted: 980 }), 'pass', 'pass'],
+  ['3 % short', groups({ livesStarted: 970 }), 'tainted', 'generatorOverloaded'],
+  [
+    'a loss within tolerance',
+    { ...groups({ livesStarted: 850 }), nodesLost: 1, onNodeLoss: { kind: 'tolerate', percent: 15 } },
+    'pass',
+    'pass',
+  ],
+  [
+    'short beyond tolerance',
+    { ...groups({ livesStarted: 800 }), nodesLost: 2, onNodeLoss: { kind: 'tolerate', percent: 15 } },
+    'tainted',
+    'generatorOverloaded',
+  ],
+  [
+    "one group's surplus does not offset another's shortfall",
+    groups({ livesStarted: 1400 }, { livesStarted: 600 }),
+    'tainted',
+    'generatorOverloaded',
+  ],
+  ['load missing during reassignment', missing(0.1), 'pass', 'pass'],
+  ['load missing for longer', missing(0.11), 'tainted', 'generatorOverloaded'],
+  ['no endpoint joined', groups({ livesFinished: 0, livesFailed: 1000 }), 'fail', 'thresholdFailed'],
+  ['a tenth failed to join', groups({ livesFinished: 900, livesFailed: 100 }), 'pass', 'pass'],
+  ['more than a tenth failed to join', groups({ livesFinished: 899, livesFailed: 101 }), 'fail', 'thresholdFailed'],
+  [
+    'join failures caused by the generator',
+    { ...groups({ livesFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
+    'tainted',
+    'generatorOverloaded',
+  ],
+  [
+    'many join failures on both sides',
+    { ...groups({ livesFailed: 600, targetErrors: 300 }), generatorErrors: 300 },
+    'fail',
+    'thresholdFailed',
+  ],
+  ['a target that stopped responding', groups({ unanswered: 501 }), 'fail', 'thresholdFailed'],
+  ['some endpoints left without a response', groups({ unanswered: 500 }), 'pass', 'pass'],
+  ['a target that died before the end', groups({ outages: [{ fromMs: 5000, toMs: null, failures: 9 }] }), 'fail', 'thresholdFailed'],
+  ['a temporary target outage', groups({ outages: [{ fromMs: 5000, toMs: 9000, failures: 9 }] }), 'pass', 'pass'],
+  ['a generator error', { generatorErrors: 1 }, 'tainted', 'generatorOverloaded'],
+  ['5 % tainted', { taintedShare: 0.05 }, 'pass', 'pass'],
+  ['more than 5 % tainted', { taintedShare: 0.051 }, 'tainted', 'generatorOverloaded'],
+  ['tainted outranks thresholds', { taintedShare: 0.5, ...FAILED }, 'tainted', 'generatorOverloaded'],
+  ['windows missing', { windowsMissing: 60 }, 'tainted', 'generatorOverloaded'],
+  ['seconds of a lost node', { nodesLost: 1, lostSeconds: 3 }, 'pass', 'pass'],
+  ['unknown seconds of a lost node', { nodesLost: 1, lostSeconds: null }, 'pass', 'pass'],
+  ['teardown failed', { teardownFailures: 2 }, 'fail', 'teardownFailed'],
+  ['thresholds outrank teardown', { teardownFailures: 2, ...FAILED }, 'fail', 'thresholdFailed'],
+  ['a broken contract', { contractBreaks: 1 }, 'fail', 'simulatorBrokeContract'],
+  ['a broken contract outranks tainted', { contractBreaks: 1, taintedShare: 1 }, 'fail', 'simulatorBrokeContract'],
+  ['an unreverted fault outranks an abort', { faultsNotReverted: 1, end: 'stopped' }, 'fail', 'faultNotReverted'],
+  ['an abort outranks thresholds', { end: 'stopped', ...FAILED }, 'fail', 'stoppedByOperator'],
+  ['an abort outranks tainted', { end: 'aborted-by-threshold', taintedShare: 1 }, 'fail', 'thresholdFailed'],
+  ['stopped before there were samples', { end: 'stopped', thresholds: [result('no-samples')] }, 'fail', 'stoppedByOperator'],
+];
+const ends: readonly [EndReason, ExitName][] = [
+  ['stopped', 'stoppedByOperator'],
+  ['aborted-by-threshold', 'thresholdFailed'],
+  ['aborted-by-scenario', 'abortedByScenario'],
+  ['node-lost', 'abortedBySwarm'],
+  ['coordinator-lost', 'quorumLost'],
+  ['quorum-lost', 'quorumLost'],
+  ['setup-failed', 'setupFailed'],
+  ['unplaceable', 'capacityNeverReached'],
+  ['capacity-never-reached', 'capacityNeverReached'],
+  ['wall-limit', 'budgetReached'],
+  ['contract-broken', 'simulatorBrokeContract'],
+  ['internal-fault', 'internalFault'],
+];
+
+describe('the verdict', () => {
+  it.each(cases)('%s', (_what, facts, verdict, exit) => {
+    expect(computeVerdict({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
+  });
+
+  it.each(ends)('a run that ended %s exits with %s and reports why', (end, exit) => {
+    const judged = computeVerdict({ ...CLEAN, end, endMessage: 'node-3 said so' });
+    expect(judged).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
+    expect(judged.reasons[0]!.message).toContain('node-3 said so');
+  });
+
+  it('lists every applicable reason, the decisive one first', () => {
+    const judged = computeVerdict({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
+    expect(judged.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
+      'threshold-failed fail',
+      'teardown-failed fail',
+      'nodes-lost note',
+      'seconds-lost note',
+      'some-tainted note',
+    ]);
+    expect(computeVerdict(CLEAN).reasons).toEqual([]);
+    expect(computeVerdict({ ...CLEAN, ...missing(0.123) }).reasons).toMatchObject([
+      { code: 'load-missing', message: 'no node ran 12.3 % of the planned load of phones (up to 24 endpoints, 9 seconds)' },
+    ]);
+  });
+
+  it('is tainted when a claim lost after its windows were merged', () => {
+    const judged = computeVerdict({ ...CLEAN, hasInseparableClaims: true });
+    expect(judged).toMatchObject({
+      verdict: 'tainted',
+      reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('the same shard') }],
+    });
+  });
+
+  it('names the measured cause of a taint, and a lost node as the cause of missing load', () => {
+    expect(computeVerdict({ ...CLEAN, taintedShare: 0.2, taintCause: 'other-programs' }).reasons).toMatchObject([
+      { code: 'tainted', cause: 'other-programs', message: expect.stringMatching(/20.* of the seconds with load: other programs used/) },
+    ]);
+    const lost = { ...CLEAN, ...missing(0.123), nodesLost: 1, nodesLostUnderLoad: 1, taintCause: 'burst' } as const;
+    expect(computeVerdict(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
+  });
+
+  it('reports the start and duration of an outage', () => {
+    const messagesOf = (toMs: number | null) =>
+      computeVerdict({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
+    expect(messagesOf(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
+    expect(messagesOf(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
+  });
+
+  it('reports the number of endpoints that failed to join, not of those that joined', () => {
+    const errorSummary = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
+    expect(computeVerdict({ ...CLEAN, ...groups({ livesFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
+      `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${errorSummary}`,
+    );
+  });
+
+  it('does not mention joining for HTTP endpoints', () => {
+    expect(
+      computeVerdict({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message,
+    ).toBe('group phones: 250 of 1,000 endpoints had no successful request: status 422');
+  });
+
+  it('reports the load missing after a tolerated loss once', () => {
+    const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
+    const messagesOf = (changes: Partial<GroupVerdictFacts>): string[] =>
+      computeVerdict({ ...CLEAN, onNodeLoss, ...groups({ livesStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
+    expect(messagesOf({})).toEqual(['only 85.0 % of the planned endpoints of phones were started, which the loss policy tolerates']);
+    expect(messagesOf({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
+  });
+
+  it('mentions reassignment only if the lost node had load', () => {
+    const messagesOf = (nodesLostUnderLoad: number) => computeVerdict({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
+    expect([messagesOf(1), messagesOf(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
+  });
+
+  it('lists the commands that changed the load before its end', () => {
+    const order = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
+    const orders = [order('*', 0, 8_000), order('*', 1, 14_000), order('phones', 0.5, 15_000), order('*', 0, 30_000)];
+    expect(scaleCommandsText(orders, 30_000)).toBe(
+      'the load is paused from 8 s, the load is back to the plan from 14 s, phones is scaled x0.5 from 15 s',
+    );
+    expect(scaleCommandsText(orders, 8_000)).toBe('');
+  });
+
+  it('has a row for every end reason except completed, with notes last and unique codes', () => {
+    const ended = ends.filter(([end]) => computeVerdict({ ...CLEAN, end }).exit !== 'pass');
+    expect(ended).toHaveLength(ends.length);
+    const levels = VERDICT_TABLE.map(({ level }) => level === 'note');
+    expect(levels.indexOf(true)).toBe(levels.lastIndexOf(false) + 1);
+    expect(new Set(VERDICT_TABLE.map(({ code }) => code)).size).toBe(VERDICT_TABLE.length);
+  });
+});

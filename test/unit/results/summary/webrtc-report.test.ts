@@ -1,0 +1,105 @@
+// Tests the WebRTC section of the report: the worst pairs from the workers to the terminal, and protocol-level
+// participants compared with browsers.
+
+import { expect, it } from 'vitest';
+import { createRng } from '../../../../node/base/rng.ts';
+import { visitMetrics } from '../../../../node/endpoints/webrtc/metrics.ts';
+import { rowsOf } from '../../../../node/results/outputs/rows.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { addWindowToFamilies, createFamilies } from '../../../../node/stats/metrics/metric-families.ts';
+import { runNotesOf } from '../../../../node/results/summary/run-notes.ts';
+import { summarySchema as summaryShape } from '../../../../node/results/schemas/summary.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+import type { Series, Window } from '../../../../node/stats/stats-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import { decodeWindow, encodeWindow } from '../../../../node/stats/window-codec.ts';
+import { createWorstPairs } from '../../../../node/protocols/webrtc/worst-pairs.ts';
+import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import { sampleFacts } from '../../../support/results/sample-run.ts';
+import { makeWindow } from '../../../support/results/windows.ts';
+
+function windowOf(series: readonly Series[], index = 0): Window {
+  const read = decodeWindow(encodeWindow({ ...makeWindow({ number: index + 1 }), series }));
+  return read.ok ? read.value : expect.fail(read.problems[0]?.message);
+}
+
+function reportOf(deltas: readonly Series[][]) {
+  const aggregate = createAggregate({ isWinner: () => true });
+  for (const window of deltas.map(windowOf)) addWindowToAggregate(aggregate, 'node', window);
+  const groups = ['browser', 'webrtc'].map((type) => ({ group: type, type, livesDue: 0, activePeakPlanned: 0 }));
+  const summary = summarize(aggregate, sampleFacts({ groups }));
+  summaryShape.parse(summary);
+  return { aggregate, summary, text: renderSummary(summary, { color: false, columns: 140 }).join('\n') };
+}
+
+it('finds the worst ten of 100,000 pairs on 200 workers, in any order, and keeps no series for them', () => {
+  const rng = createRng(18);
+  const lowest = new Float64Array(100_000).fill(5);
+  const workers = Array.from({ length: 200 }, () => createWorstPairs('room'));
+  const deltas = [1, 2].flatMap(() => {
+    for (let pair = 0; pair < lowest.length; pair++) {
+      const score = (100 + Math.max(rng.below(400), rng.below(400))) / 100;
+      lowest[pair] = Math.min(lowest[pair]!, score);
+      workers[pair % 200]!.add({ publisher: 'ann', subscriber: String(pair), kind: 'video', score });
+    }
+    return workers.map((worker) => worker.takeSeries());
+  });
+  const { aggregate, summary } = reportOf(deltas);
+  const pairs = summary.webrtc!.worstPairs;
+  expect(pairs.map(({ score }) => score)).toEqual([...lowest.toSorted().slice(0, 10)]);
+  for (const { subscriber, score } of pairs) expect(lowest[Number(subscriber)]).toBe(score);
+  expect(reportOf(deltas.toReversed()).summary.webrtc).toEqual(summary.webrtc);
+  expect(Math.max(...deltas.map(({ length }) => length))).toBe(10);
+  expect(aggregate.series.size).toBe(0);
+});
+
+it('reports a pair only when it gets worse, shows it once, and excludes it from outputs', () => {
+  const worker = createWorstPairs('room');
+  const deltas = [3, 3, 4, Number.NaN, 2.5].map((score) => {
+    worker.add({ publisher: '\u001b[2Jann', subscriber: 'room-1', kind: 'audio', score });
+    return worker.takeSeries();
+  });
+  expect(deltas.map(({ length }) => length)).toEqual([1, 0, 0, 0, 1]);
+  const { text } = reportOf(deltas);
+  expect(text).toMatch(/score\n.*ann +room-1 +audio +2\.50?\n\n/);
+  expect(text).not.toContain('\u001b');
+  const outputsOf = (window: Window) => {
+    const families = createFamilies({ declarations: () => new Map() });
+    addWindowToFamilies(families, window);
+    const source = { id: 'node', name: 'node', vendor: '', region: '' };
+    return [families.seriesCount, rowsOf({ source, run: 'run', window, startWallMs: 0, declarations: new Map() }).length];
+  };
+  expect(outputsOf(windowOf(deltas[0]!))).toEqual(outputsOf(windowOf([])));
+});
+
+it.each([
+  [[4.2, 4.2, 1], 1, null],
+  [[3.9, 3.9, 4.4], 0, 'webrtc_mos'],
+  [[1, 1], 10, 'webrtc_frozen'],
+])('browsers with MOS %j, frozen %i of 100, differ from flawless protocol-level participants in %s', (scores, frozen, unlike) => {
+  const statistics = createStatistics();
+  for (const score of scores) statistics.trend('webrtc_mos', { group: 'browser' }).record(score);
+  for (const score of [4.4, 4.4, 4.4]) statistics.trend('webrtc_mos', { group: 'webrtc' }).record(score);
+  statistics.rate('webrtc_frozen', { group: 'browser' }).add(true, frozen);
+  for (const group of ['browser', 'webrtc']) statistics.rate('webrtc_frozen', { group }).add(false, 100 - frozen);
+  const { summary, text } = reportOf([statistics.snapshot().series]);
+  const remark = summary.verdict.reasons.find(({ code }) => code === 'remarks')?.message;
+  expect(remark?.split('differ in ')[1] ?? null).toBe(unlike);
+  expect(text).toContain(unlike === null ? 'simulated participants match' : 'simulated participants do not match');
+});
+
+it('reports why connections used the fallback', () => {
+  const statistics = createStatistics();
+  statistics.counter('webrtc_connections', { group: 'room' }).add(2);
+  statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
+  const { aggregate } = reportOf([statistics.snapshot().series]);
+  const remarks = runNotesOf(aggregate, [{ group: 'room', type: 'webrtc' }], [{ type: 'webrtc', metrics: visitMetrics }], []);
+  expect(remarks).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
+});
+
+it('lists the kinds of unexpected H.323 events', () => {
+  const statistics = createStatistics();
+  statistics.counter('h323_unexpected', { group: 'room', kind: 'video-declined' }).add(2);
+  const { aggregate } = reportOf([statistics.snapshot().series]);
+  expect(runNotesOf(aggregate, [{ group: 'room', type: 'h323' }], [], [])).toEqual(['h323_unexpected: video-declined 2 (room)']);
+});

@@ -1,0 +1,124 @@
+// A witness fetches the report's files from the coordinator.
+
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { type FetchInit, fetchReportFiles } from '../../../node/runtime/fetch-report.ts';
+import { decodeFilePart, encodeFilePart, PART_BYTES, parseFileRequest, ReportServer } from '../../../node/runtime/run-files.ts';
+import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
+import { createManualRuntimeClock } from '../../support/manual-runtime-clock.ts';
+
+let root: string;
+const lent = (name = ''): string => join(root, 'coordinator', name);
+const own = (name = ''): string => join(root, 'witness', name);
+const WINDOWS = randomBytes(8 * PART_BYTES + 7);
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'quilt-fetch-'));
+  for (const folder of [lent(), own()]) mkdirSync(folder);
+  writeFileSync(lent(RUN_FILES.facts), '"facts"');
+  writeFileSync(lent(RUN_FILES.timeline), '"timeline"');
+  writeFileSync(lent(RUN_FILES.heat), '"heat"');
+  writeFileSync(lent(RUN_FILES.servedAnalysis), JSON.stringify({ timeline: 'analyzed timeline', heat: 'analyzed heat' }));
+  writeFileSync(lent(RUN_FILES.windows), WINDOWS);
+  writeFileSync(own(RUN_FILES.windows), 'own');
+});
+afterEach(() => rmSync(root, { recursive: true, force: true }));
+
+const serve: FetchInit['request'] = (request) => encodeFilePart(lent(), request);
+const fetchWith = (init: Partial<FetchInit>): Promise<boolean> =>
+  fetchReportFiles({
+    folder: own(),
+    clock: createManualRuntimeClock(),
+    request: serve,
+    hasWindows: false,
+    hasArtifactStore: true,
+    ...init,
+  });
+const textOf = (name: string): string => readFileSync(own(name), 'utf8');
+
+it('compresses a part with a zstd window sized to its content', async () => {
+  const part = await encodeFilePart(lent(), { file: RUN_FILES.facts, offset: 0 });
+  // This flag follows the file size and the zstd magic number, and means that the window size equals the content size
+  // (RFC 8878).
+  const SINGLE_SEGMENT = 0x20;
+  expect(part[8 + 4]! & SINGLE_SEGMENT).toBe(SINGLE_SEGMENT);
+});
+
+describe('a witness', () => {
+  it('fetches the report first, then the windows with several parts in flight', async () => {
+    const files = new Set<string>();
+    let [inFlight, inFlightMost] = [0, 0];
+    const request: FetchInit['request'] = async (request) => {
+      files.add(request.file);
+      inFlight += request.file === RUN_FILES.windows ? 1 : 0;
+      inFlightMost = Math.max(inFlightMost, inFlight);
+      const part = await serve(request);
+      inFlight -= request.file === RUN_FILES.windows ? 1 : 0;
+      return part;
+    };
+    expect(await fetchWith({ request })).toBe(true);
+    expect([...files].slice(2)).toEqual([RUN_FILES.windows, RUN_FILES.checkpoint]);
+    expect(inFlightMost).toBeGreaterThanOrEqual(4);
+    expect(readFileSync(own(RUN_FILES.windows)).equals(WINDOWS)).toBe(true);
+    expect(readdirSync(own()).sort()).toEqual([RUN_FILES.facts, RUN_FILES.heat, RUN_FILES.timeline, RUN_FILES.windows]);
+  });
+
+  it('abandons a stalled download of the windows after a few seconds and keeps the analysis', async () => {
+    const clock = createManualRuntimeClock();
+    const stalled = Promise.withResolvers<void>();
+    const request: FetchInit['request'] = (request) => {
+      if (request.file !== RUN_FILES.windows) return serve(request);
+      stalled.resolve();
+      return new Promise(() => {});
+    };
+    const fetched = fetchWith({ clock, request });
+    await stalled.promise;
+    await clock.advance(3000);
+    expect(await fetched).toBe(false);
+    expect([RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat].map(textOf)).toEqual(['own', '"analyzed timeline"', '"analyzed heat"']);
+    expect(readdirSync(own()).filter((name) => /analysis|part/.test(name))).toEqual([RUN_FILES.fetchedAnalysis]);
+  });
+
+  it('requests a lost part again', async () => {
+    const clock = { nowMs: () => 0, after: (_ms: number, callback: () => void) => clearImmediate.bind(null, setImmediate(callback)) };
+    const request = vi.fn(serve).mockResolvedValueOnce(null);
+    expect(await fetchWith({ clock, request })).toBe(true);
+    expect(request.mock.calls.filter(([{ offset }]) => offset === 0)).toHaveLength(5);
+    expect(textOf(RUN_FILES.facts)).toBe('"facts"');
+  });
+
+  it('does not fetch windows if it already has all of them', async () => {
+    expect(await fetchWith({ hasWindows: true })).toBe(true);
+    expect([RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat].map(textOf)).toEqual(['own', '"timeline"', '"heat"']);
+  });
+
+  it('rejects bytes that are not a valid part', async () => {
+    expect(await decodeFilePart(randomBytes(100))).toBeNull();
+    expect(await decodeFilePart(new Uint8Array())).toBeNull();
+  });
+});
+
+describe('a coordinator', () => {
+  it.each(['{"file":"operator.key","offset":0}', '{"file":"../facts.json","offset":0}', '{"file":"facts.json","offset":-1}', 'null', '{'])(
+    'rejects the request %s',
+    (text) => expect(parseFileRequest(text)).toBeNull(),
+  );
+
+  it('stays while a connected witness sends requests, and exits when it disconnects', async () => {
+    const clock = createManualRuntimeClock();
+    const lender = new ReportServer(clock);
+    let peers = ['witness'];
+    const left = vi.fn();
+    void lender.waitUntilIdle(['witness', 'absent'], () => peers).then(left);
+    await clock.advance(15_000);
+    lender.recordRequest('witness');
+    await clock.advance(15_000);
+    expect(left).not.toHaveBeenCalled();
+    peers = [];
+    await clock.advance(100);
+    expect(left).toHaveBeenCalled();
+  });
+});

@@ -1,0 +1,210 @@
+// Tests the worker pool with mock worker processes: placement by cost, events sent to the core, recovery from a
+// worker's death, and killing a worker that does not stop.
+
+import { describe, expect, it } from 'vitest';
+import type { Shard } from '../../../../node/plan/plan-types.ts';
+import type { WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
+import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
+import { createWorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
+import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
+import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
+
+interface FakeWorker {
+  readonly sent: ToWorker[];
+  readonly say: (message: FromWorker) => void;
+  readonly die: (output?: string) => void;
+  killed: boolean;
+}
+
+function createFixture(count: number, connectionsEach = 0) {
+  const clock = createManualRuntimeClock();
+  const workers: FakeWorker[] = [];
+  const events: EventDraft[] = [];
+  const deaths: unknown[] = [];
+  const spawn = (_index: number, handlers: WorkerHandlers) => {
+    const worker: FakeWorker = { sent: [], say: handlers.message, die: (output) => handlers.exit('signal SIGKILL', output), killed: false };
+    workers.push(worker);
+    const kill = (): void => {
+      worker.killed = true;
+      handlers.exit('signal SIGKILL');
+    };
+    return { pid: workers.length, send: (message: ToWorker) => void worker.sent.push(message), kill };
+  };
+  const pool = createWorkerPool({
+    count,
+    spawn,
+    clock,
+    setup: { scenarioText: '', scenarioFile: '', scenarioFolder: '', variables: {}, targets: [], workFolder: '' },
+    shardOf: (id) => ({ id, costMillicores: 10 * (id + 1) }) as Shard,
+    connectionsOf: (shard) => connectionsEach * (shard.id + 1),
+    connectionsMax: 100,
+    emit: (event) => events.push(event),
+    onDelta: () => {},
+    onDeath: (...death) => deaths.push(death),
+    onAbortWanted: () => {},
+    onNote: () => {},
+  });
+  const ready = (): void => {
+    for (const worker of workers.slice(-count)) worker.say({ type: 'ready' });
+  };
+  const load = (shard: number) =>
+    pool.load({ what: 'load', claim: { shard, epoch: 1 }, t0Ms: clock.nowMs(), fromMs: 0, restartRatePerS: 4 });
+  const loadsOf = (worker: FakeWorker | undefined) => (worker?.sent ?? []).flatMap((message) => (message.type === 'load' ? [message] : []));
+  return { clock, workers, events, deaths, pool, ready, load, loadsOf };
+}
+
+describe('the worker pool', () => {
+  it('starts exactly one worker for each oversized shard', () => {
+    const { pool, workers, load, loadsOf } = createFixture(1, 500);
+    pool.prepare([0, 1].map((shard) => ({ shard, epoch: 1 })));
+    for (const worker of workers) worker.say({ type: 'ready' });
+    for (const shard of [0, 1]) load(shard);
+    expect(workers.map((worker) => loadsOf(worker).length)).toEqual([1, 1]);
+  });
+
+  it('emits prepared when all workers are ready or one fails', () => {
+    const good = createFixture(2);
+    good.pool.prepare([{ shard: 0, epoch: 1 }]);
+    good.workers[0]?.say({ type: 'ready' });
+    expect(good.events).toEqual([]);
+    good.workers[1]?.say({ type: 'ready' });
+    expect(good.events).toEqual([{ type: 'prepared', claims: [{ shard: 0, epoch: 1 }], problem: null }]);
+
+    const bad = createFixture(2);
+    bad.pool.prepare([{ shard: 0, epoch: 1 }]);
+    bad.workers[1]?.say({ type: 'setup-failed', message: 'no python3' });
+    expect(bad.events).toMatchObject([{ type: 'prepared', problem: 'no python3' }]);
+    bad.pool.teardown({ shard: 0, epoch: 1 }, []);
+    expect(bad.events[1]).toMatchObject({ type: 'torn-down', failures: 0 });
+  });
+
+  it('fails the preparation immediately when a worker dies at startup, but not when one dies later', () => {
+    const claims = [{ shard: 0, epoch: 1 }];
+    const early = createFixture(2);
+    early.pool.prepare(claims);
+    early.workers[1]?.die('libnode.so: not found');
+    const problem = 'a worker process exited at startup (signal SIGKILL): libnode.so: not found';
+    expect(early.events).toEqual([{ type: 'prepared', claims, problem }]);
+
+    const late = createFixture(2);
+    late.pool.prepare(claims);
+    late.workers[1]?.say({ type: 'ready' });
+    late.workers[1]?.die();
+    expect(late.events).toEqual([]);
+  });
+
+  it('sends the active impairments to a replacement worker', async () => {
+    const { clock, workers, pool, ready } = createFixture(1);
+    ready();
+    const atMs = clock.nowMs();
+    for (const [id, forMs] of Object.entries({ over: 100, healed: 9000, lasting: 9000 }))
+      pool.injectFault({ id, groups: [], share: 1, what: { up: null, down: null }, seed: 1, atMs, untilMs: atMs + forMs });
+    pool.healFault('healed');
+    workers[0]?.die();
+    await clock.advance(1000);
+    ready();
+    expect(workers[1]?.sent.filter(({ type }) => type === 'trouble')).toMatchObject([{ trouble: { id: 'lasting' } }]);
+  });
+
+  it('spreads claims evenly by cost and shares the restart rate', () => {
+    const { workers, ready, load, loadsOf } = createFixture(2);
+    ready();
+    for (const shard of [3, 0, 1]) load(shard);
+    expect(workers.map((worker) => loadsOf(worker).reduce((sum, { shard }) => sum + shard.costMillicores, 0))).toEqual([40, 30]);
+    expect(loadsOf(workers[0])[0]?.restartRatePerS).toBe(2);
+  });
+
+  it('starts more workers when they are needed to hold the connections', () => {
+    const { workers, pool, load, loadsOf } = createFixture(1, 30);
+    pool.prepare([0, 1, 2].map((shard) => ({ shard, epoch: 1 })));
+    expect(workers).toHaveLength(2);
+    for (const worker of workers) worker.say({ type: 'ready' });
+    for (const shard of [2, 1, 0]) load(shard);
+    expect(workers.map((worker) => loadsOf(worker).map(({ shard }) => shard.id))).toEqual([[2], [1, 0]]);
+    // An unplanned shard, and a shard that fits no worker.
+    load(2);
+    expect(workers).toHaveLength(3);
+    load(5);
+    expect(workers).toHaveLength(4);
+  });
+
+  it('gives a restarted worker the meeting values, grant and claims, starting at the current time', async () => {
+    const { clock, workers, deaths, pool, ready, load, loadsOf } = createFixture(1);
+    ready();
+    pool.grant(77);
+    pool.meetings([{ meeting: 3, values: { id: 'x' } }]);
+    load(0);
+    workers[0]?.say({
+      type: 'delta',
+      series: [],
+      errors: [],
+      health: { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] },
+      load: [{ group: 'g', owned: 9, active: 9, started: 9, finished: 0, failed: 0, claims: [] }],
+    });
+    await clock.advance(5000);
+    workers[0]?.die();
+    expect(deaths).toMatchObject([[0, 'signal SIGKILL', [{ group: 'g', active: 9 }]]]);
+    await clock.advance(1000);
+    expect(workers).toHaveLength(2);
+    ready();
+    const types = workers[1]?.sent.map(({ type }) => type);
+    expect(types).toEqual(['setup', 'meetings', 'grant', 'load']);
+    expect(loadsOf(workers[1])[0]?.fromMs).toBe(6000);
+  });
+
+  it("fails a dead worker's pending operations, and restarts it with backoff", async () => {
+    const { clock, workers, events, pool, ready } = createFixture(1);
+    ready();
+    pool.provision({ shard: 2, epoch: 1 }, [1, 2]);
+    workers[0]?.die();
+    expect(events).toMatchObject([{ type: 'provision-failed', claim: { shard: 2, epoch: 1 } }]);
+    for (let count = 1; count < 20; count++) {
+      await clock.advance(1000);
+      workers.at(-1)?.die();
+    }
+    expect(workers.length).toBeLessThan(9);
+  });
+
+  it('reports stopped claims to the core, including claims that it never had', () => {
+    const { workers, events, pool, ready, load } = createFixture(1);
+    ready();
+    load(0);
+    const stop = { what: 'load', graceMs: 100, reason: 'x' } as const;
+    pool.stop({
+      ...stop,
+      claims: [
+        { shard: 0, epoch: 1 },
+        { shard: 5, epoch: 2 },
+      ],
+    });
+    expect(events).toEqual([{ type: 'load-stopped', claims: [{ shard: 5, epoch: 2 }], finished: false }]);
+    workers[0]?.say({ type: 'stopped', ids: ['0.1'], finished: true });
+    workers[0]?.say({ type: 'stopped', ids: ['0.1'], finished: true });
+    expect(events.slice(1)).toEqual([{ type: 'load-stopped', claims: [{ shard: 0, epoch: 1 }], finished: true }]);
+  });
+
+  it('replaces a hung worker, but not one whose messages are queued because the node was paused', async () => {
+    const { clock, workers, ready, load, loadsOf } = createFixture(1);
+    ready();
+    load(0);
+    clock.jump(60_000);
+    await clock.advance(5_000);
+    expect(workers).toHaveLength(1);
+    await clock.advance(12_000);
+    expect(workers[0]?.killed).toBe(true);
+    ready();
+    expect(loadsOf(workers[1])).toHaveLength(1);
+  });
+
+  it('kills a worker that does not stop, and reports its load as stopped', async () => {
+    const { clock, workers, events, pool, ready, load } = createFixture(1);
+    ready();
+    load(0);
+    pool.stop({ what: 'load', claims: [{ shard: 0, epoch: 1 }], graceMs: 500, reason: 'lease' });
+    await clock.advance(1000);
+    expect(workers[0]?.killed).toBe(false);
+    await clock.advance(400);
+    expect(workers[0]?.killed).toBe(true);
+    expect(events).toEqual([{ type: 'load-stopped', claims: [{ shard: 0, epoch: 1 }], finished: false }]);
+  });
+});

@@ -1,0 +1,53 @@
+// Starts the packet engine under load in a separate process (engine-child.ts). The child does what a worker does (one
+// engine, real statistics in a delta every second, the worker's health meter), so its CPU time is the cost of media in
+// a worker without signaling.
+
+import type { Impairment } from '../../../../node/plan/impairment.ts';
+import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
+
+export type Profile = 'audio-80k' | 'video-150k';
+
+export interface EngineLoadInit {
+  readonly endpoints: number;
+  /** Every endpoint has one stream per profile. */
+  readonly profiles: readonly Profile[];
+  readonly isSending: boolean;
+  readonly isReceiving: boolean;
+  /** The peer's ports: endpoint i uses remotePort + i % remotePorts. */
+  readonly remotePort: number;
+  readonly remotePorts: number;
+  /** Number of local ports that all endpoints share, or 'own' for one per endpoint. */
+  readonly localPorts: number | 'own';
+  /** First of the consecutive local ports, or null for any. */
+  readonly localPort: number | null;
+  /** SSRC of endpoint 0's peer, incremented per endpoint. Null if the peer echoes. */
+  readonly remoteSsrc: number | null;
+  /** Applied to every endpoint. */
+  readonly impairment?: Impairment | undefined;
+}
+
+export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'; readonly network: 'mmsg' | 'dgram' };
+
+/** Resolves when all streams are open and scheduled. */
+export async function startEngineLoad(
+  lab: BenchHarness,
+  load: EngineLoadInit,
+): Promise<{ program: BenchProcess; network: 'mmsg' | 'dgram' }> {
+  const program = lab.fork('generator', 'tools/bench/media/harness/engine-child.ts');
+  await nextMessage(program, (received) => ((received as FromChild).type === 'started' ? true : null));
+  const opened = nextMessage(program, (received) =>
+    (received as FromChild).type === 'opened' ? (received as FromChild & { type: 'opened' }) : null,
+  );
+  program.child.send(load);
+  return { program, network: (await opened).network };
+}
+
+/** Metric name prefix, as in the `sip` type. */
+export const PREFIX = 'sip';
+/** The engine's metrics that the benchmarks read. */
+export const METRICS = {
+  packetsSent: `${PREFIX}_rtp_packets_sent`,
+  packetsReceived: `${PREFIX}_rtp_packets_received`,
+  lost: `${PREFIX}_rtp_lost`,
+  sendLateness: `${PREFIX}_rtp_send_lateness`,
+} as const;

@@ -1,0 +1,107 @@
+// Runs one step of a load ladder, with endpoints that exchange audio-80k and video-150k with echo.c, and formats it as
+// a table row. A step is sustained if the generator's pinned core keeps up (`isSustained`); the peer's performance is
+// not a criterion.
+
+import { scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
+import { profileScript } from '../../../../node/protocols/media/sources.ts';
+import { type MeasuredSpan, measureDeltas } from './deltas.ts';
+import { METRICS, type Profile, startEngineLoad } from './engine-load.ts';
+import { type BenchHarness, HOST, sleep } from './harness.ts';
+import { parseNumbers } from './parse.ts';
+
+export const PROFILES: readonly Profile[] = ['audio-80k', 'video-150k'];
+const PORT = 21_000;
+/** Several ports, so that their receive buffers can hold the packets that arrive while the echo waits for its core. */
+const PORTS = 8;
+const WARM_UP_MS = 2_500;
+/** Maximum send lateness of a packet. */
+export const LATENESS_MS_MAX = 5;
+const CORE_FULL = 0.97;
+
+export interface LadderStep {
+  readonly endpoints: number;
+  readonly network: string;
+  readonly span: MeasuredSpan;
+  readonly cores: number;
+  readonly latenessMsP99: number;
+  /** Fraction of the due packets that were sent. */
+  readonly sentFraction: number;
+  /** Fraction of the expected echoes that were lost, as measured by the engine. */
+  readonly lostFraction: number;
+  /** Packets dropped at the generator's sockets, and at the echo's. */
+  readonly ownDrops: number;
+  readonly echoDrops: number;
+  readonly echoCores: number;
+}
+
+export async function runStep(lab: BenchHarness, endpoints: number, seconds: number): Promise<LadderStep> {
+  const echo = lab.baseline('echo', 'peer', [HOST, PORT, PORTS]);
+  await echo.line();
+  const readEchoCounters = async (): Promise<Record<'dropsEver' | 'cpuSecondsEver', number>> => {
+    echo.child.stdin?.write('\n');
+    return parseNumbers(await echo.line(), ['dropsEver', 'cpuSecondsEver']);
+  };
+  const { program, network } = await startEngineLoad(lab, {
+    endpoints,
+    profiles: PROFILES,
+    isSending: true,
+    isReceiving: true,
+    remotePort: PORT,
+    remotePorts: PORTS,
+    localPorts: 1,
+    localPort: null,
+    remoteSsrc: null,
+  });
+  await sleep(WARM_UP_MS);
+  const before = await readEchoCounters();
+  const span = await measureDeltas(program, seconds);
+  const after = await readEchoCounters();
+  await program.stop('SIGKILL');
+  await echo.stop('SIGKILL');
+  const { tally, elapsedMs } = span;
+  const lost = tally.rate(METRICS.lost);
+  const duePerS = endpoints * PROFILES.reduce((sum, profile) => sum + scriptPacketsPerSecond(profileScript(profile)), 0);
+  return {
+    endpoints,
+    network,
+    span,
+    cores: (span.cpuSeconds * 1000) / elapsedMs,
+    latenessMsP99: tally.percentile(METRICS.sendLateness, 99),
+    sentFraction: tally.sum(METRICS.packetsSent) / (duePerS * span.deltas),
+    lostFraction: lost.total === 0 ? 0 : lost.pass / lost.total,
+    ownDrops: tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0),
+    echoDrops: after.dropsEver - before.dropsEver,
+    echoCores: ((after.cpuSecondsEver - before.cpuSecondsEver) * 1000) / elapsedMs,
+  };
+}
+
+/** Whether the generator is saturated: too busy, or dropping packets itself. */
+export const isSaturated = ({ cores, ownDrops }: LadderStep): boolean => cores > CORE_FULL || ownDrops > 0;
+
+/** Whether one core sent and measured everything on time, without a tainted window. */
+export const isSustained = (step: LadderStep): boolean =>
+  !isSaturated(step) && step.latenessMsP99 <= LATENESS_MS_MAX && step.span.deltasTainted === 0;
+
+const columns: readonly (readonly [title: string, value: (step: LadderStep) => string])[] = [
+  ['endpoints', ({ endpoints }) => String(endpoints)],
+  ['cores', ({ cores }) => cores.toFixed(3)],
+  ['us/s each', ({ cores, endpoints }) => ((cores * 1e6) / endpoints).toFixed(0)],
+  ['late p99 ms', ({ latenessMsP99 }) => latenessMsP99.toFixed(2)],
+  ['sent %', ({ sentFraction }) => (sentFraction * 100).toFixed(1)],
+  ['lost %', ({ lostFraction }) => (lostFraction * 100).toFixed(2)],
+  ['own drops', ({ ownDrops }) => String(ownDrops)],
+  ['resident MB', ({ span }) => (span.residentBytes / 1e6).toFixed(0)],
+  ['tainted', ({ span }) => `${span.deltasTainted}/${span.deltas}`],
+  ['echo cores', ({ echoCores }) => echoCores.toFixed(2)],
+  ['echo drops', ({ echoDrops }) => String(echoDrops)],
+];
+
+const joined = (cells: readonly string[]): string =>
+  cells.map((cell, index) => cell.padStart((columns[index]?.[0].length ?? 0) + 2)).join('');
+
+export const ladderTitle = (): string => joined(columns.map(([title]) => title));
+
+export function ladderRow(step: LadderStep): string {
+  const reasons = step.span.taints.length === 0 ? '' : `  (${step.span.taints.join('; ')})`;
+  return joined(columns.map(([, value]) => value(step))) + reasons;
+}

@@ -1,0 +1,18 @@
+// Starts call-party.ts as a caller on the generator's core or as a callee on the others, and receives the caller's result.
+
+import type { PartyConfig, PartyResult } from './call-party.ts';
+import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
+
+const CALLS_MS_MAX = 60_000;
+
+/** Resolves when a callee is listening, or when a caller has warmed up. */
+export async function startParty(lab: BenchHarness, config: PartyConfig): Promise<BenchProcess> {
+  const party = lab.fork(config.rate === null ? 'peer' : 'generator', 'tools/bench/media/harness/call-party.ts');
+  await nextMessage(party, (received) => received === 'started' || null);
+  party.child.send(config);
+  await nextMessage(party, (received) => received === 'ready' || null);
+  return party;
+}
+
+export const resultOf = (caller: BenchProcess): Promise<PartyResult> =>
+  nextMessage(caller, (received) => received as PartyResult, CALLS_MS_MAX);

@@ -1,0 +1,45 @@
+// Makes calls with the `sip` endpoint type in a real worker process, as a node would run it.
+
+import type { DeltaTotals } from './deltas.ts';
+import type { Profile } from './engine-load.ts';
+import { type BenchHarness, type BenchProcess, HOST } from './harness.ts';
+import { startLoadedWorker } from './loaded-worker.ts';
+
+export interface SipWorkerInit {
+  readonly calls: number;
+  /** Port of the called server, on the benchmark's host. */
+  readonly uasPort: number;
+  /** Ports to which the server's answers direct the media, if they differ from `uasPort`. */
+  readonly mediaPorts: readonly number[];
+  readonly rampS: number;
+  readonly audio: Extract<Profile, 'audio-80k'> | false;
+  readonly localPorts: 'shared' | 'own';
+  readonly srtp?: 'off' | 'sdes';
+  readonly nodeFlags?: readonly string[];
+}
+
+function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorkerInit): string {
+  const behavior = {
+    server: `sip:${HOST}:${uasPort}`,
+    call: `sip:service@${HOST}:${uasPort}`,
+    media: { audio, ports: localPorts, srtp },
+    do: [{ talk: '1h' }],
+  };
+  const load = { endpoints: calls, shape: [{ ramp: '100%', over: `${rampS}s` }, { hold: '1h' }] };
+  return JSON.stringify({ name: 'bench-calls', groups: { phones: { type: 'sip', load, behavior } } });
+}
+
+/** Throws unless nearly all calls are established, because the measurements would otherwise be meaningless. */
+export function requireCallsEstablished(tally: DeltaTotals, calls: number, type: 'sip' | 'h323' = 'sip'): void {
+  const established = tally.level(`${type}_calls_active`);
+  if (established < calls * 0.99)
+    throw new Error(`only ${established} of ${calls} calls are established: ${JSON.stringify(tally.errors.slice(0, 3))}`);
+}
+
+/** Resolves when the worker has received its load. The calls are then established during the ramp. */
+export const startSipWorker = (lab: BenchHarness, init: SipWorkerInit): Promise<BenchProcess> =>
+  startLoadedWorker(lab, {
+    scenarioText: scenarioOf(init),
+    targets: [init.uasPort, ...init.mediaPorts].map((port) => `${HOST}:${port}`),
+    ...(init.nodeFlags === undefined ? {} : { nodeFlags: init.nodeFlags }),
+  });

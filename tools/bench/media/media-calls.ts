@@ -1,0 +1,155 @@
+// Measures the calls with 50 packets per second each way that one generator core sustains: the `sip` endpoint type in a
+// real worker with all statistics, against SIPp's uac with rtp_stream (which never reads the returned media). Both call
+// the same SIPp uas and exchange media with echo.c on the other core, which independently measures how far packets lag
+// their 20 ms grid.
+//
+// Calls per core is extrapolated from the CPU usage at a fixed load, so a full run finally tests that number and shows
+// its p99 lateness.
+
+import { out } from '../../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { measureDeltas } from './harness/deltas.ts';
+import { METRICS } from './harness/engine-load.ts';
+import { type BenchHarness, type BenchProcess, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
+import { LATENESS_MS_MAX } from './harness/ladder.ts';
+import { parseNumbers } from './harness/parse.ts';
+import { alternate, type Contender } from './harness/rounds.ts';
+import { requireCallsEstablished, startSipWorker } from './harness/sip-worker.ts';
+import { requireSipp, startUacWithAudio, startUas } from './harness/sipp.ts';
+
+export const about = 'calls with two-way audio that one core sustains with statistics, against SIPp with rtp_stream';
+
+const UAS_PORT = 5_070;
+const UAC_PORT = 5_071;
+const ECHO_PORT = 21_000;
+const RAMP_S = 4;
+/** Time for the calls to settle after the ramp. */
+const SETTLE_MS = 1_500;
+const LOADS = [500, 1_000, 2_000];
+const LOADS_QUICK = [1_000];
+
+/** One generator's measurement at steady state. */
+interface SteadyResult {
+  readonly cores: number;
+  readonly words: string;
+}
+
+interface Peer {
+  readonly uas: BenchProcess;
+  readonly echo: BenchProcess;
+  /** Returns the echo's counters since the previous call. */
+  readonly readCounters: () => Promise<Record<'packets' | 'latenessMsP50' | 'latenessMsP99' | 'dropsEver', number>>;
+}
+
+async function startPeer(lab: BenchHarness): Promise<Peer> {
+  const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
+  await echo.line();
+  const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
+  return {
+    uas,
+    echo,
+    async readCounters() {
+      echo.child.stdin?.write('\n');
+      return parseNumbers(await echo.line(), ['packets', 'latenessMsP50', 'latenessMsP99', 'dropsEver']);
+    },
+  };
+}
+
+const describeEcho = (
+  { packets, latenessMsP50, latenessMsP99, dropsEver }: Awaited<ReturnType<Peer['readCounters']>>,
+  seconds: number,
+): string =>
+  `echo saw ${(packets / seconds).toFixed(0)} packets/s, behind their grid p50 ${latenessMsP50} p99 ${latenessMsP99} ms, ${dropsEver} dropped`;
+
+async function ours(
+  lab: BenchHarness,
+  calls: number,
+  seconds: number,
+  localPorts: 'shared' | 'own',
+): Promise<SteadyResult & { latenessMsP99: number }> {
+  const peer = await startPeer(lab);
+  const program = await startSipWorker(lab, {
+    calls,
+    uasPort: UAS_PORT,
+    mediaPorts: [ECHO_PORT],
+    rampS: RAMP_S,
+    audio: 'audio-80k',
+    localPorts,
+  });
+  await sleep(RAMP_S * 1000 + SETTLE_MS);
+  await peer.readCounters();
+  const span = await measureDeltas(program, seconds);
+  const echoed = await peer.readCounters();
+  for (const each of [program, peer.uas, peer.echo]) await each.stop('SIGKILL');
+  const { tally, elapsedMs } = span;
+  requireCallsEstablished(tally, calls);
+  const cores = (span.cpuSeconds * 1000) / elapsedMs;
+  const latenessMsP99 = tally.percentile(METRICS.sendLateness, 99);
+  const lost = tally.rate(METRICS.lost);
+  const words =
+    `${calls} calls at ${cores.toFixed(3)} core, late p99 ${latenessMsP99.toFixed(2)} ms, received ${tally.sum(METRICS.packetsReceived)} lost ${lost.pass}, ` +
+    `tainted ${span.deltasTainted}/${span.deltas}, ${(span.residentBytes / 1e6).toFixed(0)} MB; ${describeEcho(echoed, elapsedMs / 1000)}`;
+  return { cores, words, latenessMsP99 };
+}
+
+async function sipp(lab: BenchHarness, calls: number, seconds: number): Promise<SteadyResult> {
+  const peer = await startPeer(lab);
+  const holdMs = RAMP_S * 1000 + SETTLE_MS + seconds * 1000 + 30_000;
+  const uac = startUacWithAudio(lab, { uasPort: UAS_PORT, port: UAC_PORT, rate: calls / RAMP_S, calls, holdMs });
+  await sleep(RAMP_S * 1000 + SETTLE_MS);
+  await peer.readCounters();
+  const startMs = performance.now();
+  const startCpu = uac.cpuSeconds();
+  await sleep(seconds * 1000);
+  const elapsedMs = performance.now() - startMs;
+  const cpuSeconds = uac.cpuSeconds() - startCpu;
+  const echoed = await peer.readCounters();
+  for (const each of [uac, peer.uas, peer.echo]) await each.stop('SIGKILL');
+  const cores = (cpuSeconds * 1000) / elapsedMs;
+  return { cores, words: `${calls} calls at ${cores.toFixed(3)} core; ${describeEcho(echoed, elapsedMs / 1000)}` };
+}
+
+function contender(name: string, calls: number, measure: () => Promise<SteadyResult>): Contender {
+  return {
+    name,
+    async run() {
+      const { cores, words } = await measure();
+      return { figure: calls / cores, words };
+    },
+  };
+}
+
+/** Runs decreasing fractions of the extrapolated count until p99 lateness is within the limit. */
+async function verifyExtrapolation(lab: BenchHarness, extrapolated: number, seconds: number): Promise<void> {
+  for (const fraction of [0.95, 0.9, 0.8, 0.7, 0.6]) {
+    const calls = Math.floor((extrapolated * fraction) / 50) * 50;
+    const { words, latenessMsP99 } = await ours(lab, calls, seconds, 'shared');
+    out(`  at ${(fraction * 100).toFixed(0)} % of the extrapolation: ${words}`);
+    if (latenessMsP99 <= LATENESS_MS_MAX) return;
+  }
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  requireSipp();
+  const [rounds, seconds] = quick ? [1, 4] : [3, 8];
+  out(`${describeCores()}; a ${RAMP_S} s ramp, then measured; both call SIPp's uas, media to echo.c`);
+  return withBenchHarness(async (lab) => {
+    const results: [number, number][] = [];
+    // One port per call costs more. Loads above its own extrapolation are skipped, because calls that go silent measure
+    // nothing.
+    let ownPortsFigure = quick ? 0 : Number.POSITIVE_INFINITY;
+    for (const calls of quick ? LOADS_QUICK : LOADS) {
+      const contenders = [contender('quilt sip', calls, () => ours(lab, calls, seconds, 'shared'))];
+      contenders.push(contender('SIPp', calls, () => sipp(lab, calls, seconds)));
+      const isOwnRun = ownPortsFigure > calls;
+      if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => ours(lab, calls, seconds, 'own')));
+      else if (!quick) out(`  quilt sip, own ports      not run with ${calls} calls: it sustains ${ownPortsFigure.toFixed(0)} per core`);
+      const [figure, baseline, own] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number?];
+      ownPortsFigure = own ?? ownPortsFigure;
+      results.push([figure, baseline]);
+    }
+    const [figure, baseline] = results.at(-1)!;
+    if (!quick) await verifyExtrapolation(lab, figure, seconds);
+    return { figure, unit: 'calls/core', baseline, reach: 1.5, reachIs: 'ratio', better: 'higher' };
+  });
+}

@@ -1,0 +1,47 @@
+// Measures how many endpoints at 230 kbit/s each way (audio-80k and video-150k, with all statistics) one generator core
+// sustains: p99 send lateness within 5 ms, no drops at its sockets, and no tainted window. The peer is echo.c on the
+// other core, and there is no signaling.
+//
+// The result is the largest count that was actually sustained, not an extrapolation. The baseline is the original
+// stack's 7.5 per core (30 endpoints on a four-core machine).
+
+import { out } from '../../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { describeCores, withBenchHarness } from './harness/harness.ts';
+import { isSaturated, isSustained, type LadderStep, ladderRow, ladderTitle, runStep } from './harness/ladder.ts';
+
+export const about = "endpoints at 230 kbit/s each way that one core sustains with statistics, against the old stack's 7.5";
+
+const BASELINE_ENDPOINTS_PER_CORE = 7.5;
+const GOAL = 1_500;
+const STEPS = [500, 1_000, 1_500, 1_750, 2_000, 2_250, 2_500, 3_000];
+const STEPS_QUICK = [750, 1_500];
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const seconds = quick ? 4 : 8;
+  out(`${describeCores()}; media both ways against echo.c, one shared local port`);
+  const steps = await withBenchHarness(async (lab) => {
+    const done: LadderStep[] = [];
+    out(ladderTitle());
+    for (const endpoints of quick ? STEPS_QUICK : STEPS) {
+      const step = await runStep(lab, endpoints, seconds);
+      done.push(step);
+      out(ladderRow(step));
+      if (isSaturated(step)) break;
+    }
+    return done;
+  });
+  const sustained = steps.filter(isSustained).at(-1);
+  if (sustained === undefined) out('not even the first step was sustained');
+  else
+    out(
+      `extrapolated from the CPU usage at ${sustained.endpoints} endpoints, a core would sustain ${(sustained.endpoints / sustained.cores).toFixed(0)}`,
+    );
+  return {
+    figure: sustained?.endpoints ?? 0,
+    unit: 'endpoints/core',
+    baseline: BASELINE_ENDPOINTS_PER_CORE,
+    reach: GOAL,
+    better: 'higher',
+  };
+}

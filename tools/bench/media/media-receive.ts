@@ -1,0 +1,93 @@
+// Measures the RTP packets that the packet engine receives per CPU-second, with full RFC 3550 statistics for each of
+// 1,000 streams, against receive.c, which only counts. Both read from send.c, and the CPU time is that of the receiving
+// process.
+//
+// Each runs at a sustainable rate and at the sender's maximum. The C program runs twice: reading each packet
+// immediately, and batching for a millisecond as the engine does. The final line compares the worse of the two rates
+// with the better C variant.
+
+import { out } from '../../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { measureDeltas } from './harness/deltas.ts';
+import { METRICS, startEngineLoad } from './harness/engine-load.ts';
+import { type BenchHarness, describeCores, HOST, sleep, withBenchHarness } from './harness/harness.ts';
+import { parseNumbers } from './harness/parse.ts';
+import { alternate, type Contender } from './harness/rounds.ts';
+
+export const about = 'RTP packets received with full statistics per CPU-second against C with recvmmsg that only counts';
+
+const STREAMS = 1_000;
+/** Equivalent to the audio of 2,000 calls. */
+const PACED_PER_S = 100_000;
+const RATES = [PACED_PER_S, 0];
+const PORT = 21_000;
+const SOURCE_PORT = 20_900;
+const IDLE_S = 30;
+/** The engine's batching delay at this rate. It is C's best case, because half-empty batches cost more. */
+const GATHER_US = 1_000;
+const WARM_UP_MS = 1_500;
+
+const rateName = (rate: number): string => (rate === 0 ? 'flat out' : `${rate / 1000}k/s`);
+
+function engine(lab: BenchHarness, seconds: number, rate: number): Contender {
+  return {
+    name: `quilt engine, ${rateName(rate)}`,
+    async run() {
+      const { program, network } = await startEngineLoad(lab, {
+        endpoints: STREAMS,
+        profiles: ['audio-80k'],
+        isSending: false,
+        isReceiving: true,
+        remotePort: SOURCE_PORT,
+        remotePorts: 1,
+        localPorts: 1,
+        localPort: PORT,
+        remoteSsrc: 1,
+      });
+      const sender = lab.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds + 60, rate]);
+      await sleep(WARM_UP_MS);
+      const { cpuSeconds, elapsedMs, tally } = await measureDeltas(program, seconds);
+      await sender.stop();
+      await program.stop('SIGKILL');
+      const received = tally.sum(METRICS.packetsReceived);
+      const drops = tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0);
+      const words = `${network}, ${((received * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, ${drops} dropped`;
+      return { figure: received / cpuSeconds, words };
+    },
+  };
+}
+
+function baseline(lab: BenchHarness, seconds: number, rate: number, gatherUs: number): Contender {
+  return {
+    name: `C${gatherUs > 0 ? ', batching' : ''}, ${rateName(rate)}`,
+    async run() {
+      const receiver = lab.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs]);
+      await receiver.line();
+      const sender = lab.baseline('send', 'peer', [HOST, SOURCE_PORT, PORT, 1, STREAMS, seconds, rate]);
+      await sender.line((seconds + 10) * 1000);
+      await receiver.stop();
+      const { packets, cpuSeconds, drops } = parseNumbers(await receiver.line(), ['packets', 'cpuSeconds', 'drops']);
+      const words = `${(packets / seconds).toFixed(0)} per second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
+      return { figure: packets / cpuSeconds, words };
+    },
+  };
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [rounds, seconds] = quick ? [1, 2] : [5, 6];
+  out(`${STREAMS} streams to one port; ${describeCores()}`);
+  const pairs = await withBenchHarness(async (lab) => {
+    const contenders = RATES.flatMap((rate) => [
+      engine(lab, seconds, rate),
+      baseline(lab, seconds, rate, 0),
+      baseline(lab, seconds, rate, GATHER_US),
+    ]);
+    const medians = await alternate(contenders, rounds, 'packets/CPU-second');
+    return RATES.map((_, index) => {
+      const [figure, eager, gathering] = medians.slice(3 * index) as [number, number, number];
+      return { figure, baseline: Math.max(eager, gathering) };
+    });
+  });
+  const [worse] = pairs.sort((one, other) => one.figure / one.baseline - other.figure / other.baseline);
+  return { ...worse!, unit: 'packets/CPU-second', reach: 0.6, reachIs: 'ratio', better: 'higher' };
+}

@@ -1,0 +1,65 @@
+// Benchmark `regression-power`: how often `compare` detects a p95 that is 5% slower, and how often it reports a
+// difference between two runs of the same build, on synthetic runs of five minutes (tools/bench/results/regression-power/synthetic-run.ts).
+// The same build is also run for one minute on a target that drifts by 10%, where only the confidence interval, and not
+// the minimum effect size, prevents false alarms. Each result is also computed from summaries alone. Finally, it checks
+// the coverage of the intervals on a slowly drifting target (tools/bench/results/regression-power/coverage.ts).
+
+import { out } from '../../../node/adapters/terminal.ts';
+import { type ComparedRun, compareRuns } from '../../../node/results/compare/runs.ts';
+import { isDifferent } from '../../../node/results/render/view/differences.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { coverageOf } from './regression-power/coverage.ts';
+import { syntheticRun } from './regression-power/synthetic-run.ts';
+
+export const about = 'p95 regressions of 5% that compare detects in 200 simulated pairs, with at most 1 false alarm in 20';
+
+const PAIRS = { quick: 20, full: 200 } as const;
+const ALARMS_MAX = 1 / 20;
+const CORRELATIONS = [0, 0.6, 0.9, 0.97];
+/** Minimum coverage by run length. The shortest run is shorter than the correlation time of the slowest target. */
+const COVERAGES_MIN = [
+  { seconds: 24, least: 0.75 },
+  { seconds: 72, least: 0.9 },
+  { seconds: 288, least: 0.93 },
+];
+
+type Pair = readonly [ComparedRun, ComparedRun];
+
+const isAlarm = (pair: Pair): boolean => compareRuns(...pair).differences.some(isDifferent);
+const isFound = (pair: Pair): boolean =>
+  compareRuns(...pair).differences.some(({ key, verdict }) => key === 'http:buy p95' && verdict === 'worse');
+
+function rateOf(what: string, pairs: readonly Pair[], holds: (pair: Pair) => boolean): number {
+  const { length } = pairs.filter(holds);
+  const bare = pairs.filter(([first, second]) => holds([{ ...first, profile: null }, second]));
+  out(`${what}: ${length} of ${pairs.length}; from summaries alone ${bare.length}`);
+  return length / pairs.length;
+}
+
+function checkCoverage(quick: boolean): void {
+  const pairs = quick ? 100 : 1000;
+  for (const { seconds, least } of COVERAGES_MIN) {
+    const coverages = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
+    const held = coverages.map((coverage) => (100 * coverage).toFixed(1)).join(', ');
+    out(
+      `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${held} % of ${pairs} pairs`,
+    );
+    if (!quick && Math.min(...coverages) < least) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
+  }
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  checkCoverage(quick);
+  const firsts = Array.from({ length: quick ? PAIRS.quick : PAIRS.full }, (_, seed) => syntheticRun({ seed, seconds: 300 }));
+  const slower = firsts.map((first, index): Pair => [first, syntheticRun({ seed: 1000 + index, seconds: 300, slowerAt: () => 1.05 })]);
+  const same = firsts.map((first, index): Pair => [first, syntheticRun({ seed: 2000 + index, seconds: 300 })]);
+  const noisyRun = (seed: number): ComparedRun => syntheticRun({ seed, seconds: 60, wander: 0.1 });
+  const noisy = firsts.map((_, index): Pair => [noisyRun(3000 + index), noisyRun(4000 + index)]);
+  const found = rateOf('5% slower, detected', slower, isFound);
+  const alarms = [
+    rateOf('same build, false alarms', same, isAlarm),
+    rateOf('same build, short and noisy runs, false alarms', noisy, isAlarm),
+  ];
+  if (!quick && Math.max(...alarms) > ALARMS_MAX) throw new Error('more than 1 in 20 pairs of the same build was reported as different');
+  return { figure: found * 100, unit: '%', baseline: null, reach: 90, better: 'higher' };
+}

@@ -1,0 +1,111 @@
+// A synthetic run with known ground truth, processed by the real histograms, summary and profile. It has two requests
+// with log-normal latency (sigma 0.3), and one request in 500 fails. The load ramps up over the first fifth of the run,
+// and latency grows by half with it. The target's speed drifts by 2% as an AR(1) process with a coefficient of 0.8 per
+// second.
+
+import { createRng } from '../../../../node/base/rng.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { createProfiler } from '../../../../node/results/compare/profile.ts';
+import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import type { Series, TypeMetrics } from '../../../../node/stats/stats-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
+
+export const TYPES: readonly TypeMetrics[] = [
+  {
+    type: 'http',
+    metrics: [
+      { name: 'http_req_duration', kind: 'trend', unit: 'ms', help: '', requests: { by: 'name', failed: 'http_req_failed' } },
+      { name: 'http_req_failed', kind: 'rate', unit: 'percent', help: '' },
+    ],
+  },
+];
+
+const MEDIANS_MS = { list: 40, buy: 120 };
+const RATE_PER_S = 100;
+const AUTOCORRELATION = 0.8;
+export const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
+
+export interface SyntheticRunInit {
+  readonly seed: number;
+  readonly seconds: number;
+  /** Factor by which `buy` is slower in this second. */
+  readonly slowerAt?: (second: number) => number;
+  readonly wander?: number;
+  /** Whether every `buy` request fails in this second. */
+  readonly isDownAt?: (second: number) => boolean;
+  /** Additional series for this second. */
+  readonly seriesAt?: (second: number) => readonly Series[];
+  readonly latenessMs?: number;
+  /** The value of the gauge `queue` in this second. */
+  readonly queueAt?: (second: number) => number;
+}
+
+const factsOf = ({ seed, seconds }: SyntheticRunInit): SummaryFacts => ({
+  runId: String(seed),
+  scenario: 'shop',
+  version: '',
+  planHash: '',
+  tags: {},
+  startedWallMs: 0,
+  t0SwarmMs: 0,
+  endSwarmMs: seconds * 1000,
+  plannedDurationMs: seconds * 1000,
+  end: 'completed',
+  endMessage: '',
+  onNodeLoss: { kind: 'reassign' },
+  groups: [],
+  meetingsPlanned: 0,
+  meetingsProvisioned: 0,
+  plannedCurve: { stepMs: 0, total: [] },
+  types: TYPES,
+  thresholds: [],
+  nodes: [],
+  missing: [],
+  events: [],
+  contractBreaks: 0,
+  teardownFailures: 0,
+  faultsNotReverted: 0,
+  startSkewMsP99: null,
+  files: [],
+});
+
+export function syntheticRun(init: SyntheticRunInit): ComparedRun {
+  const { seed, seconds, slowerAt = () => 1, wander = 0.02 } = init;
+  const rng = createRng(seed);
+  const normal = (): number => Math.sqrt(-2 * Math.log(1 - rng.float())) * Math.cos(2 * Math.PI * rng.float());
+  const aggregate = createAggregate({ isWinner: () => true });
+  const profiler = createProfiler(TYPES);
+  let drift = normal();
+  for (let second = 0; second < seconds; second++) {
+    drift = AUTOCORRELATION * drift + Math.sqrt(1 - AUTOCORRELATION ** 2) * normal();
+    const load = Math.min(1, (5 * (second + 1)) / seconds);
+    const series = Object.entries(MEDIANS_MS).flatMap(([name, medianMs]): Series[] => {
+      const nowMs = medianMs * (1 + load / 2) * Math.exp(wander * drift) * (name === 'buy' ? slowerAt(second) : 1);
+      const histogram = createHistogram();
+      let failed = 0;
+      while (histogram.count < RATE_PER_S * load) {
+        recordInHistogram(histogram, nowMs * Math.exp(0.3 * normal()));
+        if (rng.below(500) === 0 || (name === 'buy' && init.isDownAt?.(second))) failed += 1;
+      }
+      return [
+        {
+          metric: 'http_req_duration',
+          tags: { name },
+          data: { kind: 'trend', histogram: encodeHistogram(histogram), ...extremesOf(histogram) },
+        },
+        { metric: 'http_req_failed', tags: { name }, data: { kind: 'rate', pass: failed, total: histogram.count } },
+      ];
+    });
+    const last = init.queueAt?.(second);
+    if (last !== undefined) series.push({ metric: 'queue', tags: {}, data: { kind: 'gauge', last, min: last, max: last } });
+    series.push(...(init.seriesAt?.(second) ?? []));
+    const health = { ...HEALTH, latenessMsP99: init.latenessMs ?? 0 };
+    const window = { number: second + 1, startMs: second * 1000, durationMs: 1000, series, errors: [], health, load: [] };
+    addWindowToAggregate(aggregate, 'node', window);
+    profiler.add(window);
+  }
+  const summary = summarize(aggregate, factsOf(init));
+  return { label: `run ${seed}`, summary, aggregate, profile: profiler.finish(summary, 0) };
+}

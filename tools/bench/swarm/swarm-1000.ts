@@ -1,0 +1,66 @@
+// swarm-1000: simulates 1,000 load nodes in six regions, with the simulator's cost model (tools/sim/costs.ts) and all
+// checkers. An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm gets
+// three hours of history, then loses a region with one of its voters, and 20 s later its coordinator. The result is the
+// number of random seeds that miss a goal. The first seed runs until every node has exited, and the others until the
+// verdict.
+//
+// SWARM_NODES, SWARM_SEEDS and SWARM_VOTERS change the size. With SWARM_VOTERS=0, there is a single seed node that
+// picks voters among the joined nodes. `npm run sim:swarm -- --seed S` prints the events of one random seed.
+
+import { availableParallelism } from 'node:os';
+import { environmentVariable } from '../../../node/adapters/environment.ts';
+import { out } from '../../../node/adapters/terminal.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { describeSwarm, missedGoals, SWARM_1000, type SwarmResult } from '../../sim/swarm-run.ts';
+import { runSwarmInThread } from '../../sim/swarm-thread.ts';
+
+export const about = 'simulated 1,000-node swarms, out of 20, that miss a goal after losing a region and their coordinator';
+export const minutesMax = 90;
+
+const QUICK = { nodes: 100, seeds: 2 };
+const FULL = { nodes: SWARM_1000.loadNodes, seeds: 20 };
+/** Each swarm takes a few gigabytes of memory. */
+const THREADS_MAX = 2;
+
+function setting(name: string, fallback: number, min: number): number {
+  const text = environmentVariable(name) ?? String(fallback);
+  if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} must be a whole number of at least ${min}, not '${text}'`);
+  return Number(text);
+}
+
+function describeRanges(results: readonly SwarmResult[]): string {
+  const range = (pick: (result: SwarmResult) => number | null, scale: number, unit: string): string => {
+    const values = results.map((result) => (pick(result) ?? Number.POSITIVE_INFINITY) * scale);
+    return `${Number(Math.min(...values).toFixed(1))} to ${Number(Math.max(...values).toFixed(1))}${unit}`;
+  };
+  return [
+    `the load runs after the last join: ${range((result) => result.startMs, 1e-3, ' s')}`,
+    `the load runs after the last boot: ${range((result) => result.startAfterBootMs, 1e-3, ' s')}`,
+    `a successor leads after: ${range((result) => result.successorMs, 1e-3, ' s')}`,
+    `connections of a load node, median: ${range((result) => result.connectionsMedian, 1, '')}`,
+    `connections of a load node, maximum: ${range((result) => result.connectionsMax, 1, '')}`,
+    `the seed sends while the swarm forms: ${range((result) => result.seedSentBytes, 1e-6, ' MB')}`,
+    `utilization of the coordinator's event loop: ${range((result) => result.loopUtilization, 100, ' %')}`,
+    `utilization of the busiest statistics thread: ${range((result) => result.statisticsUtilization, 100, ' %')}`,
+  ].join('\n');
+}
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const size = quick ? QUICK : FULL;
+  const loadNodes = setting('SWARM_NODES', size.nodes, 12);
+  const dedicatedVoters = setting('SWARM_VOTERS', SWARM_1000.dedicatedVoters, 0);
+  const seeds = Array.from({ length: setting('SWARM_SEEDS', size.seeds, 1) }, (_, index) => index + 1);
+  const results: SwarmResult[] = [];
+  const runSeeds = async (): Promise<void> => {
+    for (let seed = seeds.shift(); seed !== undefined; seed = seeds.shift()) {
+      const result = await runSwarmInThread({ ...SWARM_1000, seed, loadNodes, dedicatedVoters, stopsAtVerdict: seed > 1 });
+      results.push(result);
+      out(`seed ${seed}: ${describeSwarm(result)}`);
+      for (const goal of missedGoals(result)) out(`seed ${seed} misses a goal: ${goal}`);
+    }
+  };
+  await Promise.all(Array.from({ length: Math.min(THREADS_MAX, availableParallelism()) }, runSeeds));
+  out(`${results.length} seeds of ${loadNodes} load nodes and ${dedicatedVoters} dedicated voters\n${describeRanges(results)}`);
+  const figure = results.filter((result) => missedGoals(result).length > 0).length;
+  return { figure, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
+}

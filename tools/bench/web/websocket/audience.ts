@@ -1,0 +1,128 @@
+// Runs viewers against the C webcast server, either in one worker process or in a bare `ws` client. The connections
+// stay open and periodically receive a message and a ping. Only the generator's process is measured.
+
+import { type MeasuredSpan, measureDeltas } from '../../media/harness/deltas.ts';
+import { type BenchHarness, type BenchProcess, HOST, root, sleep } from '../../media/harness/harness.ts';
+import { startLoadedWorker } from '../../media/harness/loaded-worker.ts';
+
+export const PORT = 9_310;
+/** Connections per server process, which may have the same open file limit as a worker. */
+export const CONNECTIONS_PER_PROCESS = 19_500;
+const COLLECT_MS = 3_000;
+const JOIN_MS_MAX = 180_000;
+const GARBAGE_FLAGS = ['--expose-gc', '--import', `${root}tools/bench/media/collect-garbage.ts`];
+
+export interface AudienceInit {
+  readonly viewers: number;
+  /** Interval between the messages that each viewer receives. */
+  readonly everyMs: number;
+  readonly joinPerS: number;
+  /** Warm-up before measuring, for JIT compilation and for collecting startup garbage. */
+  readonly settleS?: number;
+}
+
+export interface Audience {
+  readonly residentBytes: number;
+  readonly received: number;
+  readonly cpuSeconds: number;
+}
+
+export interface WebcastCounts {
+  readonly accepted: number;
+  readonly open: number;
+  readonly lost: number;
+  readonly said: number;
+  readonly sent: number;
+  readonly unsent: number;
+  readonly pings: number;
+  readonly pongs: number;
+  readonly broadcastMs: number;
+}
+
+export async function startWebcast(
+  lab: BenchHarness,
+  processes: number,
+  everyMs: number,
+  pingMs: number,
+  port = PORT,
+): Promise<BenchProcess> {
+  const server = lab.baseline('webcast', 'peer', [port, processes, CONNECTIONS_PER_PROCESS, everyMs, pingMs]);
+  if ((await server.line()) !== 'ready') throw new Error('the webcast server did not start');
+  return server;
+}
+
+export async function countsOf(server: BenchProcess): Promise<WebcastCounts> {
+  return JSON.parse(await server.line()) as WebcastCounts;
+}
+
+/** The behavior of a webcast viewer: stay connected, respond to pings, and measure delivery. */
+export const viewerOf = (url: string): object => ({
+  url,
+  delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true },
+  reconnect: { wait: '1s', factor: 2, max: '30s', jitter: 0.5 },
+});
+
+export async function holdByWorker(
+  lab: BenchHarness,
+  { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
+  seconds: number,
+): Promise<Audience> {
+  const server = await startWebcast(lab, 1, everyMs, everyMs);
+  const overS = Math.max(1, viewers / joinPerS);
+  const load = { endpoints: viewers, shape: [{ ramp: '100%', over: `${overS}s` }, { hold: '1h' }] };
+  const viewersGroup = { type: 'websocket', load, behavior: viewerOf(`ws://${HOST}:${PORT}/`) };
+  const scenarioText = JSON.stringify({ name: 'audience', groups: { viewers: viewersGroup } });
+  const worker = await startLoadedWorker(lab, { scenarioText, targets: [`${HOST}:${PORT}`], nodeFlags: GARBAGE_FLAGS });
+  await untilOpen(server, viewers);
+  await sleep(settleS * 1000);
+  const span: MeasuredSpan = await measureDeltas(worker, seconds);
+  const { open } = await lastCounts(server);
+  if (open !== viewers) throw new Error(`${open} of ${viewers} viewers are connected: ${JSON.stringify(span.tally.errors.slice(0, 3))}`);
+  const residentBytes = await residentAfterCollection(worker);
+  await worker.stop('SIGKILL');
+  await server.stop('SIGKILL');
+  return { residentBytes, received: span.tally.sum('ws_msgs_received'), cpuSeconds: span.cpuSeconds };
+}
+
+/** Waits until all viewers are connected, which can take long on a busy machine. */
+export async function untilOpen(server: BenchProcess, viewers: number): Promise<void> {
+  const untilMs = performance.now() + JOIN_MS_MAX;
+  while ((await countsOf(server)).open < viewers) if (performance.now() > untilMs) return;
+}
+
+/** Returns the latest counts, skipping buffered older lines. */
+export async function lastCounts(server: BenchProcess): Promise<WebcastCounts> {
+  let counts = await countsOf(server);
+  for (;;) {
+    const sinceMs = performance.now();
+    counts = await countsOf(server);
+    if (performance.now() - sinceMs > 100) return counts;
+  }
+}
+
+async function residentAfterCollection(program: BenchProcess): Promise<number> {
+  process.kill(program.pid, 'SIGUSR2');
+  await sleep(COLLECT_MS);
+  return program.residentBytes();
+}
+
+export async function holdByWs(
+  lab: BenchHarness,
+  { viewers, everyMs, joinPerS, settleS = 0 }: AudienceInit,
+  seconds: number,
+): Promise<Audience> {
+  const server = await startWebcast(lab, 1, everyMs, everyMs);
+  const script = `${root}tools/bench/websocket/ws-client.ts`;
+  const client = lab.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
+  if ((await client.line(120_000)) !== 'up') throw new Error('the ws client failed to connect');
+  for (let second = 0; second < settleS; second++) await client.line();
+  const receivedBefore = Number(await client.line());
+  const cpuBefore = client.cpuSeconds();
+  let received = receivedBefore;
+  for (let second = 0; second < seconds; second++) received = Number(await client.line());
+  const cpuSeconds = client.cpuSeconds() - cpuBefore;
+  const residentBytes = await residentAfterCollection(client);
+  await client.stop('SIGKILL');
+  await server.stop('SIGKILL');
+  return { residentBytes, received: received - receivedBefore, cpuSeconds };
+}

@@ -1,0 +1,41 @@
+// Measures the memory per idle webcast viewer: the growth of a worker's resident set from few to many viewers, each in
+// a fresh worker and after garbage collection. It includes the endpoint, its session and its connection, but not the
+// kernel's socket memory. A bare `ws` client and Tsung are measured the same way, with fewer viewers.
+
+import { out } from '../../../node/adapters/terminal.ts';
+import { findExecutable } from '../../../node/app/doctor/checks.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
+import { describeCores, withBenchHarness } from '../media/harness/harness.ts';
+import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
+import { holdByTsung } from './websocket/tsung.ts';
+
+export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
+
+const GOAL_KB = 6;
+const JOIN_PER_S = 1_000;
+const EVERY_MS = 10_000;
+
+type Held = Pick<Audience, 'residentBytes'>;
+const growthKb = (few: Held, many: Held, by: number): number => (many.residentBytes - few.residentBytes) / by / 1000;
+
+export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
+  const [few, many, manyWs] = quick ? [1_000, 8_000, 4_000] : [1_000, 16_000, 5_000];
+  out(describeCores());
+  return withBenchHarness(async (lab) => {
+    const of = (viewers: number): { viewers: number; everyMs: number; joinPerS: number } => ({
+      viewers,
+      everyMs: EVERY_MS,
+      joinPerS: JOIN_PER_S,
+    });
+    const figure = growthKb(await holdByWorker(lab, of(few), 1), await holdByWorker(lab, of(many), 1), many - few);
+    out(`  a worker, ${few} to ${many} viewers: ${figure.toFixed(2)} kB each`);
+    const baseline = growthKb(await holdByWs(lab, of(few), 1), await holdByWs(lab, of(manyWs), 1), manyWs - few);
+    out(`  bare ws, ${few} to ${manyWs} connections: ${baseline.toFixed(2)} kB each`);
+    if (quick || findExecutable('tsung') === undefined) out('  tsung: measured only in a full run, if it is installed');
+    else {
+      const tsung = growthKb(await holdByTsung(lab, of(few)), await holdByTsung(lab, of(manyWs)), manyWs - few);
+      out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);
+    }
+    return { figure, unit: 'kB/viewer', baseline, reach: GOAL_KB, better: 'lower' };
+  });
+}
