@@ -3,10 +3,10 @@
 // in profile (`cloudTypes`), so a name without a matching file is searched for in the other files. The bundle has a
 // precomputed index and loads only the matching file.
 
-import type { CloudType } from './cloud.ts';
+import { builtCloudFiles, filesOf, load, type ScannedModule, scan } from '../node/api/registry-scan.ts';
 import { fail, ok, type Result } from '../node/base/errors.ts';
 import { suggestion } from '../node/base/suggest.ts';
-import { builtCloudFiles, filesOf, load, type ScannedModule, scan } from '../node/api/registry-scan.ts';
+import type { CloudType } from './cloud.ts';
 
 const nameOfFile = (file: string): string => file.replace(/(\/index)?\.ts$/, '');
 

@@ -6,8 +6,8 @@ import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes }
 import { createReadStream } from 'node:fs';
 import { request } from 'node:http';
 import { pipeline, Readable } from 'node:stream';
-import { COMMITTEE_FILES } from './committee-boot.ts';
 import type { ProgramBundle } from './bundle/program-bundle.ts';
+import { COMMITTEE_FILES } from './committee-boot.ts';
 
 /** The data that an instance needs to join, which is known only after the whole committee has been created. */
 export interface StartMessage {

@@ -6,7 +6,6 @@
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Cloud, CloudError, Instance, LaunchOutcome } from './cloud.ts';
 import { withAccounts } from './fleet-accounts.ts';
-import { terminateFleet } from './fleet-teardown.ts';
 import {
   cloudOf,
   type FleetComponents,
@@ -16,6 +15,7 @@ import {
   isAlive,
   type RecordedLaunch,
 } from './fleet-record.ts';
+import { terminateFleet } from './fleet-teardown.ts';
 import { checkClockSkew } from './provider-clock.ts';
 
 export interface Fleet {

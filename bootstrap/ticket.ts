@@ -8,10 +8,10 @@
 
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
-import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
-import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 import { isSignedWith, PUBLIC_KEY_BYTES, publicKeyObject, SIGNATURE_BYTES } from '../node/base/binary/ed25519.ts';
 import { bytesOf, fields, flagShape, integerOf, listOf, optional, type Shape, textOf, tupleOf } from '../node/base/binary/shape-check.ts';
+import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
+import { COORDINATOR_TIMEOUT_MS } from '../node/core/config.ts';
 
 export interface Ticket {
   /** Identifies the swarm in topics, protocols and hashes: 1 to 40 characters from a-z, 0-9 and '-'. */

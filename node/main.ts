@@ -5,9 +5,9 @@ import { Command, CommanderError } from 'commander';
 import manifest from '../package.json' with { type: 'json' };
 import { unsetEmptyVariables } from './adapters/environment.ts';
 import { errLines, flushed } from './adapters/terminal.ts';
-import { EXIT } from './base/errors.ts';
 import { usageErrorWriter } from './app/finish.ts';
 import { beginsWithAddress, SCHEMES_HINT } from './app/options/scenario-argument.ts';
+import { EXIT } from './base/errors.ts';
 import { type CommandEntry, commandTable as others } from './cli/command-table.ts';
 
 const commands: Readonly<Record<string, CommandEntry>> = {

@@ -1,17 +1,18 @@
-// Enforces the layers and the rules of the house on the whole tree, and proves with planted bad sources that each rule
-// can fail. The rules are tables in test/support/tidy-layers.ts and tidy-rules.ts; a failure here lists path, line,
-// rule and reason.
+// Applies the layer and style rules of test/support/tidy to the whole tree, and checks with deliberately bad sources that
+// each rule can fail.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { importCycles } from './support/tidy/cycles.ts';
+import { LAYERS } from './support/tidy/layers.ts';
 import { checkFile, checkLockfile, checkTopLevel, format, longFiles, type SourceFile } from './support/tidy/rules.ts';
 import { importsOf, maskSource } from './support/tidy/source.ts';
+import { crowdedFolders, mutualImports } from './support/tidy/tree.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
-/** Made by running things, not part of the repository (.gitignore). */
+/** Generated folders that .gitignore excludes. */
 const ignored = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt', '__pycache__']);
 const textFile = /\.(tsx?|mjs|json|ya?ml|md|py|sh|xml|html|css|csv)$|^\.ci\//;
 
@@ -27,27 +28,40 @@ const read = (path: string): SourceFile => ({ path, text: readFileSync(join(root
 const paths = filesBelow('').filter((path) => textFile.test(path) && path !== 'package-lock.json');
 
 describe('the tree', () => {
-  it('holds the sources that this test believes it checks', () => {
+  it('includes the files that this test is meant to check', () => {
     expect(paths).toEqual(expect.arrayContaining(['node/main.ts', 'node/base/errors.ts', 'test/tidy.test.ts', '.ci/run']));
   });
 
-  it('keeps every rule in every file', () => {
+  it('follows every rule in every file', () => {
     expect(format(paths.flatMap((path) => checkFile(read(path))))).toEqual([]);
   });
 
-  it('has files short enough to hold one idea, or says which to look at', ({ annotate }) => {
+  it('has few long files, and lists them', ({ annotate }) => {
     const long = longFiles(paths.map(read));
     for (const line of long) annotate(line, 'warning');
     expect(long.length).toBeLessThan(paths.length / 20);
   });
 
-  it('has circles of imports only where one thing has several faces', () => {
-    const isOneThing = (group: readonly string[]): boolean => /^tools\/(sim|target)\//.test(group[0] ?? '');
+  it('has no import cycles outside the simulator and the test target', () => {
+    const isExempt = (group: readonly string[]): boolean => /^(tools\/sim|node\/target)\//.test(group[0] ?? '');
     const product = paths.filter((path) => /\.tsx?$/.test(path) && !path.startsWith('test/'));
-    expect(importCycles(product.map(read)).filter((group) => !isOneThing(group))).toEqual([]);
+    expect(importCycles(product.map(read)).filter((group) => !isExempt(group))).toEqual([]);
   });
 
-  it('has nothing at its top level that the design does not provide for', () => {
+  it('has no two folders that import each other', () => {
+    expect(mutualImports(paths.filter((path) => /^(node|bootstrap|tools)\/.*\.tsx?$/.test(path)).map(read))).toEqual([]);
+  });
+
+  it('has no folder with too many source files', () => {
+    expect(crowdedFolders(paths.filter((path) => /\.tsx?$/.test(path)))).toEqual([]);
+  });
+
+  it('has the layers that the architecture page lists, in the same order', () => {
+    const section = read('docs/architecture.md').text.split('## Source tree')[1]?.split('\n## ')[0] ?? '';
+    expect([...section.matchAll(/^\| \[([\w/.]+)\]/gm)].map(([, layer]) => layer)).toEqual(LAYERS);
+  });
+
+  it('has only the expected top-level entries', () => {
     const entries = readdirSync(rootPath).filter((entry) => !ignored.has(entry) && !entry.endsWith('.log'));
     expect(format(checkTopLevel(entries))).toEqual([]);
   });
@@ -57,51 +71,51 @@ describe('the tree', () => {
   });
 });
 
-const opening = '// Decides this and that, and leaves the rest to other files.\n';
+const opening = '// A header comment that is long enough for the header rule.\n';
 const rulesBrokenBy = (path: string, code: string): string[] => [
   ...new Set(checkFile({ path, text: opening + code }).map(({ rule }) => rule)),
 ];
 
-/** [path, planted source, the rule that must notice] */
-const planted: ReadonlyArray<readonly [string, string, string]> = [
+/** [path, source, the rule that must reject it] */
+const violating: ReadonlyArray<readonly [string, string, string]> = [
   ['node/core/log.ts', "import { x } from '../adapters/store.ts';", 'layers'],
   ['node/core/log.ts', "import type { X } from '../endpoints/endpoint.ts';", 'layers'],
   ['node/core/log.ts', "export * from '../runtime/loop.ts';", 'layers'],
   ['node/core/log.ts', "import '../runtime/loop.ts';", 'layers'],
   ['node/core/log.ts', "const x = import('../runtime/loop.ts');", 'layers'],
-  ['scenarios/schema.ts', "import { x } from '../node/adapters/store.ts';", 'layers'],
+  ['node/scenario/schema.ts', "import { x } from '../adapters/store.ts';", 'layers'],
   ['node/endpoints/http.ts', "import { x } from './websocket.ts';", 'layers'],
   ['node/endpoints/http.ts', "import { x } from '../adapters/clock.ts';", 'layers'],
   ['node/adapters/mesh.ts', "import { x } from '../runtime/loop.ts';", 'layers'],
   ['bootstrap/clouds/aws.ts', "import { x } from './gce.ts';", 'layers'],
   ['node/runtime/loop.ts', "import { x } from '../adapters/store.ts';", 'layers'],
-  ['node/runtime/loop.ts', "import { x } from '../commands/run.ts';", 'layers'],
+  ['node/runtime/loop.ts', "import { x } from '../cli/run.ts';", 'layers'],
   ['node/runtime/loop.ts', "import { x } from '../../tools/sim.ts';", 'layers'],
   ['node/runtime/loop.ts', "import { x } from '../../test/support/parts.ts';", 'layers'],
-  ['node/somewhere.ts', "import { x } from './elsewhere.ts';", 'place'],
+  ['node/somewhere.ts', "import { x } from './elsewhere.ts';", 'layers'],
   ['node/core/log.ts', "import { readFileSync } from 'node:fs';", 'packages'],
   ['node/core/log.ts', "import { createHash, randomBytes } from 'node:crypto';", 'packages'],
   ['node/core/log.ts', "import { fetch } from 'undici';", 'packages'],
   ['node/runtime/loop.ts', "import { createLibp2p } from 'libp2p';", 'packages'],
   ['tools/sim.ts', "import { gossipsub } from '@chainsafe/libp2p-gossipsub';", 'packages'],
   ['node/adapters/mesh.ts', "import { Level } from 'level';", 'packages'],
-  ['node/commands/run.ts', "import pino from 'pino';", 'packages'],
+  ['node/cli/run.ts', "import pino from 'pino';", 'packages'],
   ['node/core/log.ts', "import { setTimeout as sleep } from 'node:timers/promises';", 'packages'],
-  ['node/core/log.ts', 'const x = Date.now();', 'homes'],
-  ['tools/bench/x.ts', 'const x = Date.now();', 'homes'],
-  ['node/commands/run.ts', 'const x = new Date();', 'homes'],
-  ['node/runtime/loop.ts', 'const x = performance\n  .now();', 'homes'],
-  ['node/runtime/loop.ts', 'const x = process.hrtime.bigint();', 'homes'],
-  ['test/unit/x.test.ts', 'const x = Math.random();', 'homes'],
-  ['node/commands/run.ts', 'const x = process.env.HOME;', 'homes'],
-  ['node/commands/run.ts', 'const { env } = process;', 'homes'],
-  ['node/commands/run.ts', 'process.exit(1);', 'homes'],
-  ['node/commands/run.ts', 'const x = `${console.log(1)}`;', 'homes'],
-  ['node/commands/run.ts', 'setTimeout(() => {}, 1);', 'homes'],
-  ['node/core/log.ts', 'const schedule = setInterval;', 'homes'],
+  ['node/core/log.ts', 'const x = Date.now();', 'restricted'],
+  ['tools/bench/x.ts', 'const x = Date.now();', 'restricted'],
+  ['node/cli/run.ts', 'const x = new Date();', 'restricted'],
+  ['node/runtime/loop.ts', 'const x = performance\n  .now();', 'restricted'],
+  ['node/runtime/loop.ts', 'const x = process.hrtime.bigint();', 'restricted'],
+  ['test/unit/x.test.ts', 'const x = Math.random();', 'restricted'],
+  ['node/cli/run.ts', 'const x = process.env.HOME;', 'restricted'],
+  ['node/cli/run.ts', 'const { env } = process;', 'restricted'],
+  ['node/cli/run.ts', 'process.exit(1);', 'restricted'],
+  ['node/cli/run.ts', 'const x = `${console.log(1)}`;', 'restricted'],
+  ['node/cli/run.ts', 'setTimeout(() => {}, 1);', 'restricted'],
+  ['node/core/log.ts', 'const schedule = setInterval;', 'restricted'],
   ['node/core/log.ts', 'export async function f() {}', 'pure'],
   ['node/core/log.ts', 'const x = Promise.resolve();', 'pure'],
-  ['node/wire/sip.ts', 'const x = process.pid;', 'pure'],
+  ['node/protocols/sip/codec/parse.ts', 'const x = process.pid;', 'pure'],
   ['node/core/log.ts', 'export enum Color { red }', 'strippable'],
   ['node/core/log.ts', 'export const enum Color { red }', 'strippable'],
   ['node/core/log.ts', 'namespace Inner { export const x = 1; }', 'strippable'],
@@ -110,23 +124,26 @@ const planted: ReadonlyArray<readonly [string, string, string]> = [
   ['node/core/log.ts', "import { x } from './claims';", 'extensions'],
   ['node/core/log.ts', 'x;\n'.repeat(600), 'size'],
   ['node/core/log.ts', 'const x = { a, ...{ b, c } };', 'spread'],
-  ['tools/console/page/src/app.tsx', "const x = <Ask {...{ title: 'x' }} />;", 'spread'],
+  ['node/console/page/src/app.tsx', "const x = <Ask {...{ title: 'x' }} />;", 'spread'],
+  ['node/core/log.ts', 'const rentedMachines = 1;', 'words'],
+  ['docs/page.md', 'The node registers anew.', 'words'],
+  ['node/results/summary/x.ts', "import { x } from '../artifacts/uploader.ts';", 'layers'],
   ['node/core/log.ts', '// TODO: later', 'unfinished'],
   ['scenarios/demo.yaml', 'data: /home/somebody/rows.csv', 'machine'],
   ['test/unit/x.test.ts', "it.only('x', () => {});", 'focus'],
   ['test/unit/x.test.ts', "describe.concurrent.skip('x', () => {});", 'focus'],
   ['tools/build.mjs', 'export const x = 1;', 'language'],
-  ['tools/console/page/src/app.tsx', "fetch('/api/v1/session');", 'homes'],
-  ['tools/console/page/src/app.tsx', 'setTimeout(() => {}, 1);', 'homes'],
-  ['tools/console/page/src/chart.tsx', 'const x = performance.now();', 'homes'],
-  ['tools/console/page/src/app.tsx', 'const x = <p dangerouslySetInnerHTML={{ __html: y }} />;', 'homes'],
-  ['tools/console/page/src/api.ts', 'place.innerHTML = text;', 'homes'],
-  ['tools/console/page/src/text.ts', "import { x } from '../../server/app.ts';", 'layers'],
-  ['tools/console/page/src/app.tsx', 'x;\n'.repeat(600), 'size'],
+  ['node/console/page/src/app.tsx', "fetch('/api/v1/session');", 'restricted'],
+  ['node/console/page/src/app.tsx', 'setTimeout(() => {}, 1);', 'restricted'],
+  ['node/console/page/src/chart.tsx', 'const x = performance.now();', 'restricted'],
+  ['node/console/page/src/app.tsx', 'const x = <p dangerouslySetInnerHTML={{ __html: y }} />;', 'restricted'],
+  ['node/console/page/src/state/api.ts', 'place.innerHTML = text;', 'restricted'],
+  ['node/console/page/src/text.ts', "import { x } from '../../server/app.ts';", 'layers'],
+  ['node/console/page/src/app.tsx', 'x;\n'.repeat(600), 'size'],
 ];
 
-/** [path, source that keeps the rules although it looks like one that does not] */
-const innocent: ReadonlyArray<readonly [string, string]> = [
+/** [path, source that follows the rules but resembles a violation] */
+const allowed: ReadonlyArray<readonly [string, string]> = [
   ['node/core/log.ts', "import { x } from './claims.ts';\nimport { createHash } from 'node:crypto';\nimport { z } from 'zod';"],
   ['node/core/log.ts', '// Date.now() is banned here, and so is Math.random()\n/* process.exit */'],
   ['node/core/log.ts', "const x = 'setTimeout(console.log, Date.now())';\nconst y = /console.log(Date.now)/;"],
@@ -139,18 +156,18 @@ const innocent: ReadonlyArray<readonly [string, string]> = [
   ['node/adapters/keyboard.ts', 'const { stdin } = process;'],
   [
     'node/endpoints/http.ts',
-    "import type { Endpoint } from './endpoint.ts';\nimport { x } from '../core/rng.ts';\nsetTimeout(() => {}, 1);",
+    "import type { Endpoint } from '../api/endpoint.ts';\nimport { x } from '../core/rng.ts';\nsetTimeout(() => {}, 1);",
   ],
   ['node/endpoints/rtp/index.ts', "import { x } from './pacing.ts';\nimport { y } from '../rtp-helper.ts';"],
   ['node/adapters/mesh.ts', "import { createLibp2p } from 'libp2p';\nimport { x } from './mesh-relay.ts';"],
-  ['node/worker/worker.ts', "import { x } from '../adapters/clock.ts';\nprocess.exit(0);"],
-  ['node/commands/run.ts', "import manifest from '../../package.json' with { type: 'json' };\nprocess.exitCode = 1;"],
-  ['node/commands/run.ts', 'const x = new Date(nowMs);'],
+  ['node/runtime/worker/worker.ts', "import { x } from '../../adapters/clock.ts';\nprocess.exit(0);"],
+  ['node/cli/run.ts', "import manifest from '../../package.json' with { type: 'json' };\nprocess.exitCode = 1;"],
+  ['node/cli/run.ts', 'const x = new Date(nowMs);'],
   ['tools/bench/http-rate.ts', 'const startMs = performance.now();\nconsole.log(startMs);'],
-  ['tools/console/page/src/api.ts', "const x = fetch('/api/v1/session');"],
-  ['tools/console/page/src/browser.ts', 'setTimeout(() => {}, 1);\nconst x = performance.now();'],
+  ['node/console/page/src/state/api.ts', "const x = fetch('/api/v1/session');"],
+  ['node/console/page/src/state/browser.ts', 'setTimeout(() => {}, 1);\nconst x = performance.now();'],
   [
-    'tools/console/page/src/app.tsx',
+    'node/console/page/src/app.tsx',
     "import type { LiveState } from '../../protocol.ts';\nimport { render } from 'preact';\nimport '../style.css';",
   ],
   ['test/unit/x.test.ts', "import { x } from '../../node/adapters/mesh.ts';\nit.skipIf(sipp.isMissing)('x', () => {});"],
@@ -161,32 +178,32 @@ const titled = (rows: ReadonlyArray<readonly [string, string, string?]>) =>
   rows.map(([path, code, rule]) => ({ path, code, rule, title: code.replaceAll('\n', ' ').slice(0, 60) }));
 
 describe('the rules', () => {
-  it.each(titled(planted))('notice in $path: $title', ({ path, code, rule }) => {
+  it.each(titled(violating))('reject in $path: $title', ({ path, code, rule }) => {
     expect(rulesBrokenBy(path, code)).toContain(rule);
   });
 
-  it.each(titled(innocent))('let pass in $path: $title', ({ path, code }) => {
+  it.each(titled(allowed))('accept in $path: $title', ({ path, code }) => {
     expect(format(checkFile({ path, text: opening + code }))).toEqual([]);
   });
 
-  it('want an opening comment', () => {
+  it('require a header comment', () => {
     expect(checkFile({ path: 'node/core/log.ts', text: 'export const x = 1;\n' })).toMatchObject([{ rule: 'opening', line: 1 }]);
   });
 
-  it('want a lockfile without addresses and a top level without strangers', () => {
+  it('reject download addresses in the lockfile and unknown top-level entries', () => {
     expect(checkLockfile({ path: 'package-lock.json', text: '{\n"resolved": "somewhere"\n}' })).toMatchObject([{ line: 2 }]);
     expect(checkTopLevel(['node', 'src', '.ci'])).toMatchObject([{ path: 'src' }]);
   });
 
-  it('name the line', () => {
+  it('report the line', () => {
     const text = `${opening}\nconst x = \`\n\${Date.now()}\n\`;\n`;
-    expect(format(checkFile({ path: 'node/commands/run.ts', text }))).toEqual([
-      'node/commands/run.ts:4 [homes] Date.now outside its home: Date.now',
+    expect(format(checkFile({ path: 'node/cli/run.ts', text }))).toEqual([
+      'node/cli/run.ts:4 [restricted] Date.now is not allowed here: Date.now',
     ]);
   });
 });
 
-it('finds who imports each other, over any number of steps', () => {
+it('finds import cycles of any length', () => {
   const file = (path: string, ...imported: string[]): SourceFile => ({
     path,
     text: imported.map((each) => `import type { X } from '${each}';\n`).join(''),
@@ -198,6 +215,9 @@ it('finds who imports each other, over any number of steps', () => {
     file('b/4.ts', './3.ts'),
     file('c.ts', './c.ts'),
   ];
+  expect(mutualImports([file('n/a/1.ts', '../b/c/2.ts', '../0.ts'), file('n/b/3.ts', '../a/4.ts'), file('n/0.ts', './a/1.ts')])).toEqual([
+    'n/a and n/b',
+  ]);
   expect(importCycles(files)).toEqual([['a/1.ts', 'b/2.ts', 'b/3.ts']]);
 });
 

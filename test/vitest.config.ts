@@ -16,7 +16,7 @@ const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.te
 const alone = ['test/integration/run.test.ts', 'test/integration/web/hls-oracle.test.ts'];
 
 /** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
-const long = ['test/long/*.test.ts'];
+const long = ['test/long/**/*.test.ts'];
 
 export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),

@@ -6,7 +6,7 @@
 // 104 for an unknown name or flag.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { globSync } from 'node:fs';
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
@@ -21,16 +21,18 @@ const folderUrl = new URL('bench/', import.meta.url);
  */
 const minutesMax = { quick: 2, full: 20 } as const;
 
-function benchNames(): string[] {
-  if (!existsSync(folderUrl)) return [];
-  const files = readdirSync(folderUrl).filter((file) => file.endsWith('.ts'));
-  return files.map((file) => basename(file, '.ts')).sort();
+/** Returns the file of each benchmark by name. Benchmarks are grouped in one folder per subject. */
+function benchFiles(): Map<string, string> {
+  const files = globSync('*/*.ts', { cwd: folderUrl, exclude: ['shared/*'] });
+  return new Map(files.map((file) => [basename(file, '.ts'), file]));
 }
 
+const benchNames = (): string[] => [...benchFiles().keys()].sort();
+
 async function load(name: string): Promise<BenchModule> {
-  const loaded: Partial<BenchModule> = await import(new URL(`${name}.ts`, folderUrl).href);
+  const loaded: Partial<BenchModule> = await import(new URL(benchFiles().get(name) ?? '', folderUrl).href);
   if (typeof loaded.about !== 'string' || typeof loaded.bench !== 'function') {
-    throw new Error(`tools/bench/${name}.ts must export about (string) and bench (function)`);
+    throw new Error(`benchmark ${name} must export about (string) and bench (function)`);
   }
   return loaded as BenchModule;
 }

@@ -10,11 +10,11 @@ import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
+import { cloudFiles } from '../bootstrap/cloud-registry.ts';
 import { wallNowMs } from '../node/adapters/clock.ts';
 import { out } from '../node/adapters/terminal.ts';
-import { cloudFiles } from '../bootstrap/cloud-registry.ts';
-import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
 import { filesOf, type RegistryKind, registryFolder, registryKinds } from '../node/api/registry-scan.ts';
+import { endpointTypeNames } from '../node/runtime/registry/endpoint-registry.ts';
 
 const rootPath = fileURLToPath(new URL('..', import.meta.url));
 const { values: options } = parseArgs({
@@ -79,10 +79,10 @@ export async function scan(kind) {
 const generatedRegistry: Plugin = {
   name: 'generated-registry',
   setup({ onLoad }) {
-    onLoad({ filter: /[\\/]node[\\/]runtime[\\/]registry-scan\.ts$/ }, () => ({
+    onLoad({ filter: /[\\/]node[\\/]api[\\/]registry-scan\.ts$/ }, () => ({
       contents: registryModule(),
       loader: 'js',
-      resolveDir: join(rootPath, 'node', 'runtime'),
+      resolveDir: join(rootPath, 'node', 'api'),
     }));
   },
 };
@@ -119,10 +119,10 @@ const cheaperPackages: Plugin = {
 };
 
 /** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
-const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/|metrics\/)/;
+const NOT_FOR_SCOUTS = /^node\/(cli\/commands\/(?!scout\.)|app\/plan\/read-scenario\.ts$|endpoints\/|results\/sources\/)/;
 
 /** The statistics thread gets the scenario already parsed, and only needs the metric sources that read windows. */
-const NOT_FOR_STATISTICS = /^node\/(endpoints|faults|outputs)\//;
+const NOT_FOR_STATISTICS = /^node\/(endpoints|faults\/types|results\/outputs)\//;
 const EXCLUDED: Readonly<Record<string, RegExp>> = { 'scout.mjs': NOT_FOR_SCOUTS, 'statistics.mjs': NOT_FOR_STATISTICS };
 
 const excludePlugin = (bundle: string): Plugin => ({

@@ -4,8 +4,8 @@
 import { writeFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { EXIT, type ExitName } from '../node/base/errors.ts';
-import { command as completionCommand } from '../node/cli/commands/completion.ts';
 import { commandTable } from '../node/cli/command-table.ts';
+import { command as completionCommand } from '../node/cli/commands/completion.ts';
 
 const INTRODUCTION = `# Command reference
 

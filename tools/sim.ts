@@ -7,8 +7,8 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { EXIT } from '../node/base/errors.ts';
 import { drawSpec } from './sim/generate/draw-spec.ts';
-import { runSeeds } from './sim/run-seeds.ts';
 import { runSeed } from './sim/run-seed.ts';
+import { runSeeds } from './sim/run-seeds.ts';
 import { describeFailure, describeSummary } from './sim/summary.ts';
 
 const USAGE = 'usage: npm run sim -- [--seeds N] [--from S] [--seconds N] [--jobs N] [--failures N] | --seed S [--trace]';

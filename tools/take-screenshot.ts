@@ -15,7 +15,7 @@ import { startTarget } from '../node/target/target.ts';
 
 const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url));
 const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));
-const defaultPath = fileURLToPath(new URL('console/scoreboard.png', import.meta.url));
+const defaultPath = fileURLToPath(new URL('../docs/scoreboard.png', import.meta.url));
 const VIEWPORT = { width: 1280, height: 2400 };
 /** Margin below the first row of charts. */
 const MARGIN_PX = 12;

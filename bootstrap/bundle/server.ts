@@ -13,8 +13,8 @@ import type { AddressInfo } from 'node:net';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { type BlockList, blockBytesFor, blockRange, encodeBlockList } from './blocks.ts';
-import { createTracker, parseReport, type Tracker } from './tracker.ts';
 import { bundleName, type ProgramBundle } from './program-bundle.ts';
+import { createTracker, parseReport, type Tracker } from './tracker.ts';
 
 export interface BundleServerInit {
   readonly bundle: ProgramBundle;

@@ -11,10 +11,10 @@ import { linkSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } fr
 import { dirname } from 'node:path';
 import { publicKeyFromRaw } from '@libp2p/crypto/keys';
 import { peerIdFromPublicKey, peerIdFromString } from '@libp2p/peer-id';
+import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../base/binary/ed25519.ts';
 import { decodeText, withLineFeeds } from '../base/decode-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import type { NodeId } from '../core/messages.ts';
-import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOf } from '../base/binary/ed25519.ts';
 
 export interface Identity {
   /** PeerId of the public key. For an operator key, it only serves as a readable name. */

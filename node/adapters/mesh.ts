@@ -6,6 +6,7 @@
 import type { Connection, Stream } from '@libp2p/interface';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { type NodeId, WIRE_VERSION } from '../core/messages.ts';
+import { type ConnectionMonitor, createConnectionMonitor } from './mesh/connection-monitor.ts';
 import {
   type AddressBook,
   addressProblem,
@@ -35,7 +36,6 @@ import {
   type MeshLimits,
   REQUEST_PROTOCOLS,
 } from './mesh/types.ts';
-import { type ConnectionMonitor, createConnectionMonitor } from './mesh/connection-monitor.ts';
 
 export type { GossipTopic, Mesh, MeshCounters, MeshHandlers, MeshInit, MeshLimits, RequestProtocol } from './mesh/types.ts';
 

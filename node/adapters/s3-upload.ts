@@ -17,6 +17,7 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
 import { Upload } from '@aws-sdk/lib-storage';
+import { createGcTrigger } from '../base/gc-trigger.ts';
 import {
   isEtagMismatch,
   type ListedParts,
@@ -31,7 +32,6 @@ import {
   uploadStateMismatch,
 } from '../results/artifacts/resume.ts';
 import type { StoreCause } from '../results/artifacts/store.ts';
-import { createGcTrigger } from '../base/gc-trigger.ts';
 import { isUploadLost, s3CauseOf } from './s3-problems.ts';
 
 export interface UploadInit {

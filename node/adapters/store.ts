@@ -13,9 +13,9 @@ import { join } from 'node:path';
 import { Level } from 'level';
 import { assert } from '../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import type { EntryCodec } from '../core/codec/entry-codec.ts';
 import type { RestoredState } from '../core/events.ts';
 import type { Entry, NodeId, WindowFrame } from '../core/messages.ts';
-import type { EntryCodec } from '../core/codec/entry-codec.ts';
 
 /**
  * A write that fails rejects with a StoreFailure: QUILT_STORE_FULL, _READONLY, _CORRUPT or _FAILED. Reads from an

@@ -9,10 +9,10 @@ import type { ReportError } from '../base/error-fields.ts';
 import type { Problem, Result } from '../base/errors.ts';
 import type { Rng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
-import type { ImpairedLink } from './impaired-link.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { ScoredMedia } from '../stats/session-rows.ts';
 import type { MetricDeclaration, Recorder, Series, Tags } from '../stats/stats-types.ts';
+import type { ImpairedLink } from './impaired-link.ts';
 
 /** Read-only access to the machine for validation. Paths are relative to the scenario. */
 export interface ValidationEnvironment {

@@ -16,8 +16,8 @@ export interface ScannedModule {
   module: unknown;
 }
 
-/** The contracts are in the same folders as their implementations and must be skipped. */
-const contractFiles: ReadonlySet<string> = new Set(['endpoint.ts', 'fault.ts', 'metric.ts']);
+/** The interface of metric sources is in the same folder as the sources. */
+const CONTRACT_FILE = 'metric.ts';
 
 /** In the bundle, the endpoint types that it was built with. Null here, because they are unknown until loaded. */
 export const builtTypeNames: readonly string[] | null = null;
@@ -31,18 +31,21 @@ export function registryFiles(folder: string): string[] {
   const files: string[] = [];
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     if (entry.isDirectory() && existsSync(join(folder, entry.name, 'index.ts'))) files.push(`${entry.name}/index.ts`);
-    if (entry.isFile() && entry.name.endsWith('.ts') && !contractFiles.has(entry.name)) files.push(entry.name);
+    if (entry.isFile() && entry.name.endsWith('.ts') && entry.name !== CONTRACT_FILE) files.push(entry.name);
   }
   return files.sort();
 }
 
-const elsewhere: Partial<Record<RegistryKind, string>> = {
+const FOLDERS: Record<RegistryKind, string> = {
+  endpoints: '../endpoints/',
+  faults: '../faults/types/',
+  metrics: '../results/sources/',
   clouds: '../../bootstrap/clouds/',
   signalling: '../endpoints/webrtc/signalling/',
 };
 
 /** Returns a registry's folder, relative to this module. */
-export const registryFolder = (kind: RegistryKind): string => elsewhere[kind] ?? `../${kind}/`;
+export const registryFolder = (kind: RegistryKind): string => FOLDERS[kind];
 
 export const filesOf = (kind: RegistryKind): string[] => registryFiles(fileURLToPath(new URL(registryFolder(kind), import.meta.url)));
 

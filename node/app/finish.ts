@@ -3,12 +3,12 @@
 // resolves.
 
 import { type Command, CommanderError, Help, InvalidArgumentError, type Option } from 'commander';
-import { renderProblems } from '../base/yaml/problems.ts';
 import { isColorDisabled } from '../adapters/environment.ts';
 import { errLines, isTty } from '../adapters/terminal.ts';
-import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
 import { EXIT, type ExitName, type Problem } from '../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../base/host-port.ts';
+import { redactKeys, sanitizeLine } from '../base/sanitize-text.ts';
+import { renderProblems } from '../base/yaml/problems.ts';
 import { addOlderFlags } from './options/flag-aliases.ts';
 
 /** Sets the code with which the process exits once its command is done. */

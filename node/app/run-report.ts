@@ -2,9 +2,9 @@
 // before it wrote a report, only the reason is printed.
 
 import { Option } from 'commander';
+import { columns, err, isTty, out, write } from '../adapters/terminal.ts';
 import { renderSummary } from '../results/render/terminal/summary.ts';
 import { renderCompactSummary } from '../results/render/terminal/summary-compact.ts';
-import { columns, err, isTty, out, write } from '../adapters/terminal.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
 
 /** Width of summary.txt. */

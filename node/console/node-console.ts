@@ -2,10 +2,10 @@
 // runs. It queries the node like any other client, so every node shows the same data and viewers do not affect the run.
 // The listen rules are those of `quilt-swarm console`: a free loopback port by default, and TLS elsewhere.
 
+import { localTarget } from '../app/control/control-client.ts';
 import { type ConsoleFlags, listenFlags, type NodeConsoleInit } from '../app/options/console-flags.ts';
 import { tlsOf } from '../app/options/console-listen.ts';
 import type { RunningConsole } from './console-server.ts';
-import { localTarget } from '../app/control/control-client.ts';
 
 /** Returns a function that closes the console after the node exits. A port that is in use only causes a warning. */
 export async function openNodeConsole(flags: ConsoleFlags, { folder, canSteer, print }: NodeConsoleInit): Promise<() => Promise<void>> {

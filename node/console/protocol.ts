@@ -7,8 +7,8 @@ import type { Infer } from '../results/schemas/builders.ts';
 import type { HeatColumns } from '../results/summary/timeline-report.ts';
 import type * as faults from './schemas/faults.ts';
 import type * as folder from './schemas/folder.ts';
-import type * as live from './schemas/live.ts';
 import type * as machines from './schemas/instances.ts';
+import type * as live from './schemas/live.ts';
 import type * as problems from './schemas/problems.ts';
 import type * as session from './schemas/session.ts';
 

@@ -2,6 +2,7 @@
 // all nodes wait for are gossiped immediately, and kinds that the coordinator counts are sent to it directly. Entries
 // from other nodes are validated by log.ts, applied and stored.
 
+import { noteProgress } from './anti-entropy.ts';
 import { assignmentOf, chainOf } from './chain.ts';
 import type { Effects } from './events.ts';
 import { applyEntry, refKey } from './facts.ts';
@@ -9,7 +10,6 @@ import { coordinatorsIn } from './leadership.ts';
 import { appendOwn, ingest, nextHeader } from './log.ts';
 import { type Entry, type EntryBodies, type EntryDraft, type EntryKind, isFaultReportEntry, type NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
-import { noteProgress } from './anti-entropy.ts';
 
 /**
  * Waiting one anti-entropy round for these kinds would delay the whole swarm. All others spread in batches, which keeps

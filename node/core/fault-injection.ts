@@ -3,8 +3,8 @@
 // coordinator and the report see the same state. The fault types define the changes to a host, and the scout ensures
 // that they are undone.
 
-import type { NodeId } from './messages.ts';
 import type { Fault, FaultSearch, Labels } from '../plan/fault-types.ts';
+import type { NodeId } from './messages.ts';
 
 /** The `fault` field of an operator command. */
 export type FaultCommand =

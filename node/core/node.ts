@@ -6,6 +6,7 @@
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { createRng } from '../base/rng.ts';
+import { createSyncState, onSyncMessage, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
 import { append, appendHello, receiveEntries, refreshDerived } from './append.ts';
 import { emptyChain } from './chain.ts';
 import { createReportedState, reportChanges } from './change-events.ts';
@@ -17,8 +18,8 @@ import { noteOwnStall, supersededTermsTick } from './coordinator-loss.ts';
 import { leaveSwarm } from './drain.ts';
 import { createElection, electionTick, onVoteRequest, onVoteResponse } from './election.ts';
 import { type Departure, type Effects, type NodeEvent, noEffects, type RestoredState, type SignalMode } from './events.ts';
-import { applyEntry, createLogFacts } from './facts.ts';
 import { discountSuspension, exitConditionsTick } from './exit-conditions.ts';
+import { applyEntry, createLogFacts } from './facts.ts';
 import { leaderTick, noteExit, onStatusReport } from './leader.ts';
 import { lifecycleTick } from './lifecycle.ts';
 import { createLog, ingest } from './log.ts';
@@ -27,7 +28,6 @@ import { createOwnerState, expireLeaseIfDue } from './owned-shards.ts';
 import { onLocalEvent, ownerTick } from './owner.ts';
 import { countRejected, firstManifest, type NodeState } from './state.ts';
 import { onHeartbeat, onStatusAck, statusReportTick } from './status-report.ts';
-import { createSyncState, onSyncMessage, peerDown, peerUp, requestMore, syncTick } from './anti-entropy.ts';
 import { createWindowsState, onWindowsHeld, restoreRunAge } from './window-tracking.ts';
 
 /** Maximum sleep between steps. Limits how late a deadline without a scheduled wakeup is noticed. */

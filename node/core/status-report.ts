@@ -3,6 +3,7 @@
 // enforce it even while this process is paused. A lease is renewed only if the node has the coordinator's last
 // decision.
 
+import { requestFromAuthor } from './anti-entropy.ts';
 import { addClockSample } from './clock.ts';
 import { isLargeSwarm } from './config.ts';
 import { acceptHeartbeat } from './election.ts';
@@ -11,7 +12,6 @@ import { refKey } from './facts.ts';
 import { isActingLeader, isLeading } from './leader.ts';
 import type { DecisionRef, Heartbeat, Message, NodeId } from './messages.ts';
 import { countRejected, type NodeState } from './state.ts';
-import { requestFromAuthor } from './anti-entropy.ts';
 
 /** A grant is passed to the workers only if it advanced by this much, so about once per heartbeat instead of once per event. */
 const GRANT_STEP_MS = 400;

@@ -6,10 +6,10 @@
 import type { z } from 'zod';
 import type { Result } from '../base/errors.ts';
 import type { PeerContext } from '../core/fault-injection.ts';
-import type { Labels } from '../plan/fault-types.ts';
 import type { ClientFault } from '../plan/client-fault.ts';
-import type { ScoutFile } from './scout/scout-file.ts';
+import type { Labels } from '../plan/fault-types.ts';
 import type { FoundProcess, ProcessFinder } from './scout/processes.ts';
+import type { ScoutFile } from './scout/scout-file.ts';
 
 interface FaultTypeBase<Options> {
   /** The key in a scenario: `dependency: zookeeper`. */

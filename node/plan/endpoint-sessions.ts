@@ -9,9 +9,9 @@
 import { assert } from '../base/assert.ts';
 import { hashInts } from '../base/rng.ts';
 import { drawDuration, evenPoints, forEachArrival, mixKey, poissonPoints } from './arrivals.ts';
+import { curveEndMs, scaleCommandsFor, scaledSegments, wantedSlots } from './load-profile.ts';
 import type { ScaleCommand } from './plan-types.ts';
 import type { LoadSegment, ValidGroup, ValidScenario } from './scenario-types.ts';
-import { curveEndMs, scaleCommandsFor, scaledSegments, wantedSlots } from './load-profile.ts';
 
 /** Called once per session. Sessions of one slot are visited in order, but slots are not. Times are ms from T0, and startMs < stopMs. */
 export type SessionVisitor = (slot: number, session: number, startMs: number, stopMs: number) => void;

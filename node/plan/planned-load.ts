@@ -4,9 +4,9 @@
 // million endpoints.
 
 import { forEachSession, WHOLE_GROUP } from './endpoint-sessions.ts';
+import { levelAt, scaleCommandsFor, scaledSegments, wantedSlots } from './load-profile.ts';
 import type { ScaleCommand } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
-import { levelAt, scaleCommandsFor, scaledSegments, wantedSlots } from './load-profile.ts';
 
 /**
  * Returns the planned number of active endpoints in a group at `atMs` from T0, with the scale commands applied. Returns

@@ -5,8 +5,8 @@
 
 import type { Problem } from '../base/errors.ts';
 import type { Threshold } from '../stats/threshold-syntax.ts';
-import type { CallOptions, LinkOptions } from './http-call-schema.ts';
 import type { FaultSchedule } from './fault-types.ts';
+import type { CallOptions, LinkOptions } from './http-call-schema.ts';
 import type { ImpairmentMixPart } from './impairment.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { NodeLossPolicy } from './plan-types.ts';

@@ -4,17 +4,17 @@
 
 import { decode } from '@ipld/dag-cbor';
 import type { Result } from '../base/errors.ts';
+import type { Injection } from '../core/fault-injection.ts';
 import type { NodeId, NodeRole, Phase, SignedCommand } from '../core/messages.ts';
 import { type NodeState, operatorCommandsOf } from '../core/state.ts';
 import { coordinatorSilentMs, isActing, nodeName, nodesOf } from '../core/view.ts';
 import { injectionsOf } from '../faults/scheduler/injections.ts';
-import type { Injection } from '../core/fault-injection.ts';
 import type { ScaleCommand } from '../plan/plan-types.ts';
 import type { LocationLatency } from '../results/aggregate/locations.ts';
 import type { DashboardView, ThresholdResult } from '../results/schemas/summary-types.ts';
-import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './statistics/collector.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
 import type { EventNote } from './event-notes.ts';
+import type { LiveFacts, NodeHealth, RunReport, TimelineResponse } from './statistics/collector.ts';
 
 export interface StatusNode {
   readonly node: NodeId;

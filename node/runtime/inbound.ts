@@ -3,8 +3,8 @@
 // entries are common (gossip, anti-entropy, retries), so verified hashes are cached and only the first copy costs a
 // signature check.
 
-import type { Entry, NodeId } from '../core/messages.ts';
 import type { MessageCodec } from '../core/codec/message-codec.ts';
+import type { Entry, NodeId } from '../core/messages.ts';
 import type { MeshTopic } from './dependencies.ts';
 import type { DecodeMessage, EventDraft, NodeLoop } from './node-loop.ts';
 

@@ -5,12 +5,12 @@
 // folder.
 
 import { isAbsolute, relative, sep } from 'node:path';
+import type { NodeId, WindowFrame } from '../core/messages.ts';
 import { type ArtifactCollector, startCollector } from '../results/artifacts/collector.ts';
 import { artifactsSummary } from '../results/artifacts/manifest.ts';
 import { auditRunArtifacts, finishedNodes, type ManifestRequest, writeManifest } from '../results/artifacts/manifest-writer.ts';
 import { isArtifactFile } from '../results/artifacts/rotation.ts';
 import { type ArtifactStore, abortableDelay, isTransientStoreProblem, type StoreProblem } from '../results/artifacts/store.ts';
-import type { NodeId, WindowFrame } from '../core/messages.ts';
 import type { ArtifactsSummary, Summary } from '../results/schemas/summary-types.ts';
 import { formatBytes, formatCount } from '../stats/units.ts';
 import type { RuntimeClock, RuntimeLog } from './dependencies.ts';

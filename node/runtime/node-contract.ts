@@ -2,22 +2,22 @@
 // (app/compose/compose-node.ts, benchmarks, and tests with mocks).
 
 import type { ExitName } from '../base/errors.ts';
+import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { NodeConfig } from '../core/config.ts';
 import type { Departure, RestoredState, SignalMode } from '../core/events.ts';
 import type { Entry, NodeId, SignedCommand } from '../core/messages.ts';
 import type { FaultExecutor } from '../faults/scheduler/fault-executor.ts';
-import type { Series } from '../stats/stats-types.ts';
 import type { Summary } from '../results/schemas/summary-types.ts';
-import type { MessageCodec } from '../core/codec/message-codec.ts';
-import type { SearchedSwarm, SearchPlan, SearchProgress } from './statistics/capacity-search.ts';
-import type { RunReport } from './statistics/collector.ts';
-import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './dependencies.ts';
+import type { Series } from '../stats/stats-types.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
+import type { StatusView } from './control-handler.ts';
+import type { MeshHandlers, RuntimeClock, RuntimeLog, RuntimeMesh, RuntimeStore, SpawnWorker } from './dependencies.ts';
 import type { ReadScenario } from './load-run.ts';
 import type { ArtifactsOptions } from './node-artifacts.ts';
-import type { OutputsOptions } from './telemetry/node-outputs.ts';
-import type { StatusView } from './control-handler.ts';
 import type { RunFolder } from './run-folder.ts';
+import type { SearchedSwarm, SearchPlan, SearchProgress } from './statistics/capacity-search.ts';
+import type { RunReport } from './statistics/collector.ts';
+import type { OutputsOptions } from './telemetry/node-outputs.ts';
 
 export interface NodeExit {
   readonly exit: ExitName;

@@ -4,7 +4,9 @@
 // shutdown itself takes too long.
 
 import type { ExitName, Result } from '../base/errors.ts';
+import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
+import type { WindowGroup } from '../core/delivery/merge-windows.ts';
 import type { Departure, NodeReportEvent, SignalMode, StartEffect } from '../core/events.ts';
 import { meetingsIn } from '../core/meetings.ts';
 import type { EndReason, Entry, Manifest, NodeId } from '../core/messages.ts';
@@ -13,33 +15,29 @@ import type { NodeState } from '../core/state.ts';
 import { meetingFactsOf, nodeName } from '../core/view.ts';
 import { canSwarmSurvive } from '../faults/scheduler/host-selection.ts';
 import { connectionsOf, connectionsPerWorker } from '../plan/held-connections.ts';
-import type { WindowGroup } from '../core/delivery/merge-windows.ts';
 import type { Note } from '../results/aggregate/notes.ts';
 import type { Series } from '../stats/stats-types.ts';
-import { createProver, ed25519Keys } from '../core/codec/delivery-proofs.ts';
 import { blobsFolderOf, createBlobStore } from './blobs.ts';
-import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
-import type { RunReport } from './statistics/collector.ts';
-import type { LogFields } from './dependencies.ts';
 import { type ControlRequest, type ControlResponse, parseControlRequest } from './control.ts';
+import { handleControlRequest, type StatusView, statusOf } from './control-handler.ts';
+import type { LogFields } from './dependencies.ts';
+import { noteOf } from './event-notes.ts';
+import { createClientFaultExecutor } from './faults/client-fault-executor.ts';
+import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
+import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
 import { fetchReportFiles } from './fetch-report.ts';
-import { createHealthMonitor } from './telemetry/health.ts';
-import { runShutdownSteps } from './shutdown-steps.ts';
 import { createInbound } from './inbound.ts';
 import { type LoadedRun, loadRun } from './load-run.ts';
-import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
-import { monitorAllowances } from './telemetry/network-allowances.ts';
 import { createNodeArtifacts, type NodeArtifacts, UPLOAD_MS_MAX } from './node-artifacts.ts';
 import type { NodeExit, NodeProcess, NodeProcessInit } from './node-contract.ts';
-import { NodeDelivery } from './statistics/node-delivery.ts';
-import { NodeFaultScheduler } from './faults/node-fault-scheduler.ts';
-import { noteOf } from './event-notes.ts';
-import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
-import { handleControlRequest, type StatusView, statusOf } from './control-handler.ts';
+import { createNodeLoop, type EventDraft, type NodeLoop } from './node-loop.ts';
 import { createNoteList, type NoteList } from './note-list.ts';
-import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 import { createPerformer } from './perform-effects.ts';
 import { encodeFilePart, parseFileRequest, ReportServer, SERVE_REPORT_MS_MAX } from './run-files.ts';
+import { runShutdownSteps } from './shutdown-steps.ts';
+import type { RunReport } from './statistics/collector.ts';
+import { NodeDelivery } from './statistics/node-delivery.ts';
+import { COMPLETE_MS_MAX } from './statistics/output-files.ts';
 import { Statistics } from './statistics/statistics.ts';
 import {
   awaitedObserver,
@@ -48,7 +46,9 @@ import {
   findSurvivingReport,
   substituteReportInput,
 } from './surviving-report.ts';
-import { createSwarmFaultExecutor } from './faults/swarm-fault-executor.ts';
+import { createHealthMonitor } from './telemetry/health.ts';
+import { monitorAllowances } from './telemetry/network-allowances.ts';
+import { createNodeOutputs, type NodeOutputs, OUTPUTS_MS_MAX } from './telemetry/node-outputs.ts';
 import { createSwarmTimeMeter } from './telemetry/swarm-time-meter.ts';
 import { createWindowCloser } from './telemetry/window-closer.ts';
 import { createWorkerPool, type WorkerPool } from './worker-pool/worker-pool.ts';

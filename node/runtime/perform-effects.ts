@@ -3,9 +3,9 @@
 // which ends the node. Publishing and sending are not awaited, because the mesh preserves order per peer and
 // anti-entropy repairs losses.
 
+import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { Effects, NodeReportEvent, StartEffect, StopEffect } from '../core/events.ts';
 import type { Entry, Gossip, Message, NodeId } from '../core/messages.ts';
-import type { MessageCodec } from '../core/codec/message-codec.ts';
 import type { RuntimeMesh, RuntimeStore } from './dependencies.ts';
 
 export interface PerformInit {

@@ -17,10 +17,10 @@ import {
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
-import type { Plan } from '../plan/plan-types.ts';
 import { encodeCbor } from '../base/binary/fast-cbor.ts';
 import { wireBodyOf } from '../core/codec/node-role.ts';
+import type { Entry, Manifest, NodeId, WindowFrame } from '../core/messages.ts';
+import type { Plan } from '../plan/plan-types.ts';
 import type { Bundle } from './bundle.ts';
 import { makeFolder } from './make-folder.ts';
 import { LENGTH_BYTES, readWindowFile, type StoredWindow } from './statistics/window-file.ts';

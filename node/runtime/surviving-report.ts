@@ -7,11 +7,11 @@ import { isLargeSwarm, isObserver } from '../core/config.ts';
 import type { NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
 import { sum } from '../stats/numbers.ts';
-import type { EvaluationInput, RunReport } from './statistics/collector.ts';
-import type { RuntimeClock } from './dependencies.ts';
 import type { ControlRequest, ControlResponse } from './control.ts';
+import type { RuntimeClock } from './dependencies.ts';
 import type { NodeProcessInit } from './node-contract.ts';
 import { wait } from './runtime-clock.ts';
+import type { EvaluationInput, RunReport } from './statistics/collector.ts';
 
 const POLL_MS = 2000;
 

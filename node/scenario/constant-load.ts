@@ -4,8 +4,8 @@
 // keeps.
 
 import { isAlias, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
-import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
 import { curvePeak } from '../plan/load-profile.ts';
+import type { ValidGroup, ValidScenario } from '../plan/scenario-types.ts';
 import { FAULT_METRICS } from '../stats/metrics/fault-metrics.ts';
 
 export interface ConstantLoad {

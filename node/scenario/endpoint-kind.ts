@@ -3,8 +3,8 @@
 // assignable.
 
 import type { ZodType } from 'zod';
-import { fail, type Problem } from '../base/errors.ts';
 import type { ValidationEnvironment } from '../api/endpoint.ts';
+import { fail, type Problem } from '../base/errors.ts';
 import type { HeldConnections } from '../plan/scenario-types.ts';
 import type { MetricDeclaration } from '../stats/stats-types.ts';
 

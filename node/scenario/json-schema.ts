@@ -3,9 +3,9 @@
 // a value other than plain text is expected.
 
 import { z } from 'zod';
+import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
 import type { FaultRegistry } from '../faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
-import { STANDARD_KEYS } from '../base/yaml/key-aliases.ts';
 import { faultsSchemaOf, scenarioSchema } from './schema.ts';
 
 type Json = { [key: string]: unknown };

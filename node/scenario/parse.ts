@@ -5,9 +5,18 @@
 
 import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
+import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
+import { keyText } from '../base/yaml/problems.ts';
+import { asSpelled, hintForKey, keysAt, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
 import type { FaultRegistry } from '../faults/fault.ts';
 import { withUnimpairedRemainder } from '../plan/impairment.ts';
 import type { ValidGroup, ValidPolicies, ValidScenario } from '../plan/scenario-types.ts';
+import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
+import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
+import { withTotal } from './total.ts';
+import { checkFaultSchedule, writtenFaults } from './validate/fault-schedule.ts';
 import {
   checkBehavior,
   checkGroup,
@@ -19,19 +28,10 @@ import {
   type ParsedBehavior,
   type WrittenGroup,
 } from './validate/groups.ts';
+import { namesAt } from './validate/names-at.ts';
 import { checkRun } from './validate/run.ts';
 import { checkValue, type Mapping, mappingOf, type ValidationContext } from './validate/schema.ts';
 import { checkThresholds, type GroupMetrics, type ScenarioMetrics } from './validate/thresholds.ts';
-import { checkFaultSchedule, writtenFaults } from './validate/fault-schedule.ts';
-import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
-import { pathAsWritten, withSchemaKeys } from '../base/yaml/key-aliases.ts';
-import { namesAt } from './validate/names-at.ts';
-import { keyText } from '../base/yaml/problems.ts';
-import { groupSchema, isName, scalarSections, scenarioSchema } from './schema.ts';
-import { checkTargets, type LoadedTables, loadTables } from './sections.ts';
-import { asSpelled, hintForKey, keysAt, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
-import { parseYamlSource, type YamlSource } from '../base/yaml/source-map.ts';
-import { withTotal } from './total.ts';
 import { pathKey, type ResolvedVariables, resolveTargets, resolveVariables, type SubstitutedTree, substituteTree } from './variables.ts';
 
 export interface ParseOptions {

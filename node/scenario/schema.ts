@@ -5,8 +5,8 @@
 
 import { z } from 'zod';
 import { isEncoding } from '../base/decode-text.ts';
-import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import type { HostPick } from '../plan/fault-types.ts';
+import { absoluteUrlSchema, callFields, linkFields, methodSchema, validateCall } from '../plan/http-call-schema.ts';
 import { impairmentMixSchema } from '../plan/impairment.ts';
 import { type DurationDistribution, durationSchema, statusesSchema, thinkSchema } from '../plan/option-schemas.ts';
 

@@ -2,13 +2,13 @@
 
 import type { Problem } from '../base/errors.ts';
 import { targetPatternOf } from '../base/host-port.ts';
+import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
 import type { DataTable } from '../plan/scenario-types.ts';
 import { substituteKnown } from '../plan/substitute.ts';
-import { isMapping } from './validate/schema.ts';
-import type { ScenarioFiles } from './endpoint-kind.ts';
 import { readTable } from './data/read-table.ts';
+import type { ScenarioFiles } from './endpoint-kind.ts';
 import { dataSchema, isName, targetSchema } from './schema.ts';
-import { findingsOf, kindOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { isMapping } from './validate/schema.ts';
 import type { ResolvedVariables } from './variables.ts';
 
 export interface LoadedTables {

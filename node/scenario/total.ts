@@ -2,9 +2,9 @@
 // proportions and shapes. Levels and times are scaled before any other validation uses them.
 
 import { isMap, parseDocument } from 'yaml';
-import type { ValidGroup } from '../plan/scenario-types.ts';
-import { curveEndMs, curvePeak } from '../plan/load-profile.ts';
 import type { ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { curveEndMs, curvePeak } from '../plan/load-profile.ts';
+import type { ValidGroup } from '../plan/scenario-types.ts';
 
 export interface LoadTotal {
   /** Peak number of concurrent endpoints. */

@@ -3,12 +3,12 @@
 // group without meetings is reported here and not by a request to /meetings//join during the run.
 
 import { nearest, suggestion } from '../base/suggest.ts';
-import { urlEscape } from '../plan/template-filters.ts';
-import { malformedReference, nameHint, namesIn, type Scalar, substituteKnown } from '../plan/substitute.ts';
 import { AMBIGUOUS_THOUSANDS, BOOLEAN_WORDS, parseLenientNumber } from '../base/yaml/coerce.ts';
-import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../base/yaml/key-aliases.ts';
-import { isName, variableSchema } from './schema.ts';
 import { findingsOf, type ScenarioFinding } from '../base/yaml/schema-problems.ts';
+import { malformedReference, nameHint, namesIn, type Scalar, substituteKnown } from '../plan/substitute.ts';
+import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from '../plan/template.ts';
+import { urlEscape } from '../plan/template-filters.ts';
+import { isName, variableSchema } from './schema.ts';
 
 export interface ResolvedVariables {
   /** Variable values as text, by name. */

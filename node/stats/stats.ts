@@ -4,7 +4,6 @@
 // "other", and reported.
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
-import { METRIC } from './metrics/builtin-metrics.ts';
 import {
   createHistogram,
   encodeHistogram,
@@ -14,6 +13,7 @@ import {
   recordInHistogram,
   resetHistogram,
 } from './histogram.ts';
+import { METRIC } from './metrics/builtin-metrics.ts';
 import { OVERFLOW_TAGS, seriesKey } from './series.ts';
 import type { ErrorCount, MetricDeclaration, MetricKind, Recorder, Series, SeriesData, Tags } from './stats-types.ts';
 

@@ -6,11 +6,11 @@
 // follow it as separate trend rows of a metric that is never shown, and an error's fields follow it as a second error
 // row with a count of zero.
 
+import { decodeCbor, encodeCbor } from '../base/binary/fast-cbor.ts';
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
-import { METRIC } from './metrics/builtin-metrics.ts';
 import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
-import { decodeCbor, encodeCbor } from '../base/binary/fast-cbor.ts';
+import { METRIC } from './metrics/builtin-metrics.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, Window } from './stats-types.ts';
 
 /** Increment with any change of the layout, and keep a fixture of the old one in test/golden. */

@@ -2,11 +2,11 @@
 // other. H.323 is loaded only if a port is configured, because its tables are slow to build.
 
 import { lookup } from 'node:dns/promises';
-import type { UdpNetwork } from '../protocols/media/udp/udp.ts';
 import { createUdpNetwork } from '../protocols/media/udp/network.ts';
+import type { UdpNetwork } from '../protocols/media/udp/udp.ts';
+import { createMediaHub, type MediaHub } from './calls/media.ts';
 import type { TargetService } from './service.ts';
 import { startSip } from './sip/server.ts';
-import { createMediaHub, type MediaHub } from './calls/media.ts';
 
 export interface CallComponents {
   readonly service: TargetService;

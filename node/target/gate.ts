@@ -2,8 +2,8 @@
 // injected. Capacity is modeled as one virtual server with a bounded queue (the GCRA leaky bucket of ITU-T I.371), so
 // latency grows near the limit and requests are rejected above it. traffic.ts carries out the decision.
 
-import { drawAt, RANDOM_STREAMS } from './random.ts';
 import type { TargetSettings } from './options.ts';
+import { drawAt, RANDOM_STREAMS } from './random.ts';
 
 export type RequestFault = 'error' | 'hang' | 'reset' | 'garbage';
 

@@ -2,8 +2,8 @@
 // status codes. IDs are sequential, and passcodes and tokens derive from the seed, so runs are repeatable. Tokens are
 // therefore predictable, which is acceptable only in a test target.
 
-import { bitsAt, RANDOM_STREAMS } from './random.ts';
 import type { TargetOptions } from './options.ts';
+import { bitsAt, RANDOM_STREAMS } from './random.ts';
 
 export interface TargetParticipant {
   id: string;

@@ -3,8 +3,8 @@
 // invalid messages. upgrade.ts handles admission.
 
 import { WebSocket } from 'ws';
-import { drawAt, RANDOM_STREAMS } from './random.ts';
 import { countEnd, countStart } from './counters.ts';
+import { drawAt, RANDOM_STREAMS } from './random.ts';
 import { CLOSE_CODES, parseClientMessage, type ServerMessage } from './room-protocol.ts';
 import type { TargetService } from './service.ts';
 

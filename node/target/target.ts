@@ -6,10 +6,10 @@
 import type { Server } from 'node:http';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
 import { loadRoutes } from './api.ts';
-import { type CallServer, startDialIn } from './dial-in.ts';
 import { systemClock, type TargetClock } from './clock.ts';
 import { controlRoutes, targetStats } from './control.ts';
 import type { TargetStats } from './counters.ts';
+import { type CallServer, startDialIn } from './dial-in.ts';
 import { type HlsStreams, openStreams } from './hls/streams.ts';
 import { checkOptions, type TargetOptions } from './options.ts';
 import { CLOSE_CODES } from './room-protocol.ts';

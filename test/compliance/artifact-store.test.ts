@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { createDirStore } from '../../node/adapters/dir-store.ts';
-import { lowerTestPriority } from '../support/test-priority.ts';
-import { closeSwift, openDirHarness, openFauxqsHarness, openSwiftHarness } from '../support/results/store-harnesses.ts';
 import { needSwift } from '../support/clouds/swift-server.ts';
+import { closeSwift, openDirHarness, openFauxqsHarness, openSwiftHarness } from '../support/results/store-harnesses.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
 import { expectProblemWithHint, s3FaultSuite } from './artifact-s3-faults.ts';
 import { artifactStoreCompliance, causesOf, neverAborted, unwrapResult } from './artifact-store.ts';
 

@@ -3,11 +3,11 @@
 
 import { tmpdir } from 'node:os';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
-import { createRng } from '../../node/base/rng.ts';
 import type { EndpointContext, EndpointFactory, EndpointType } from '../../node/api/endpoint.ts';
-import type { ErrorCount, MetricKind, Recorder, Tags } from '../../node/stats/stats-types.ts';
+import { createRng } from '../../node/base/rng.ts';
 import { createAdmission } from '../../node/runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../node/runtime/worker/timers.ts';
+import type { ErrorCount, MetricKind, Recorder, Tags } from '../../node/stats/stats-types.ts';
 import { scenarioFolder } from './endpoint-samples.ts';
 
 export interface EndpointHarness {

@@ -4,9 +4,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
-import { MONITOR_ONLY } from '../../node/faults/scout/scout-file.ts';
 import { policyViolationOf } from '../../node/faults/scout/fault-policy.ts';
+import { MONITOR_ONLY } from '../../node/faults/scout/scout-file.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { faultOf, scoutFileOf } from '../support/faults/fault-harness.ts';
 
 const manual = readFileSync(new URL('../../docs/fault-types.md', import.meta.url), 'utf8');

@@ -3,12 +3,12 @@
 // test/long/results/metric-sources.test.ts.
 
 import { describe, expect, it } from 'vitest';
-import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
-import { beginReading } from '../../node/results/sources/shared/reading-builder.ts';
 import type { MetricSourceData } from '../../node/results/schemas/analysis-types.ts';
-import type { Window } from '../../node/stats/stats-types.ts';
 import type { NodeSummary } from '../../node/results/schemas/summary-types.ts';
+import { beginReading } from '../../node/results/sources/shared/reading-builder.ts';
+import { RESPONSE_MIB_MAX } from '../../node/results/sources/shared/source-request.ts';
 import { loadMetricSources } from '../../node/runtime/registry/metric-registry.ts';
+import type { Window } from '../../node/stats/stats-types.ts';
 import {
   APIS,
   KEY,

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { launchChromium } from '../support/web/chromium.ts';
-import { lowerTestPriority } from '../support/test-priority.ts';
 import { needs } from '../support/prerequisites.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
+import { launchChromium } from '../support/web/chromium.ts';
 import { chromiumClient, curlClient, type JourneyAction, type JourneyClient, quiltClient } from '../support/web/oracle/clients.ts';
 import { type RecordedWebRequest, type RecordingServer, startRecordingServer } from '../support/web/oracle/server.ts';
 

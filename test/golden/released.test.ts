@@ -9,14 +9,14 @@ import { describe, expect, it } from 'vitest';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
 import { decodeTicket } from '../../bootstrap/ticket.ts';
 import { OLDER_FLAGS } from '../../node/app/options/flag-aliases.ts';
+import { renderProblems } from '../../node/base/yaml/problems.ts';
+import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
-import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
 import { NO_FILES } from '../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
-import { renderProblems } from '../../node/base/yaml/problems.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
 const folder = resolve(import.meta.dirname, 'released');

@@ -4,8 +4,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../node/scenario/parse.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
+import { parseScenario } from '../../node/scenario/parse.ts';
 import { filesOf, mockEndpointKinds } from '../support/scenarios.ts';
 
 const read = (name: string): string => readFileSync(fileURLToPath(new URL(name, import.meta.url)), 'utf8');

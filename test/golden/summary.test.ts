@@ -4,10 +4,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { dashboardView } from '../../node/results/live/dashboard-view.ts';
-import { summarize } from '../../node/results/summary/summary.ts';
 import { renderDashboard } from '../../node/results/render/terminal/live/dashboard.ts';
 import { createStyle } from '../../node/results/render/terminal/style.ts';
 import { renderSummary } from '../../node/results/render/terminal/summary.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../support/results/sample-run.ts';
 
 const passed = summarize(sampleAggregate(), sampleFacts());

@@ -19,11 +19,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { serveBundle } from '../../bootstrap/bundle/server.ts';
 import { type ProgramBundle, packProgram, parseExtra } from '../../bootstrap/bundle/program-bundle.ts';
+import { serveBundle } from '../../bootstrap/bundle/server.ts';
 import { builtProgram } from '../../node/cli/commands/bundle.ts';
-import { lowerTestPriority } from '../support/test-priority.ts';
 import { long, needs } from '../support/prerequisites.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
 
 const need = needs('git');
 let folder: string;

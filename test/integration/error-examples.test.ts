@@ -11,10 +11,10 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocketServer } from 'ws';
 import type { EndpointType } from '../../node/api/endpoint.ts';
 import { diagnoseError } from '../../node/results/summary/diagnosis.ts';
+import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createStatistics } from '../../node/stats/stats.ts';
 import type { ErrorCount } from '../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
-import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
 import { createEndpointHarness } from '../compliance/endpoint-harness.ts';
 import { makeWindow } from '../support/results/windows.ts';
 

@@ -9,8 +9,8 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
 import { buildPcap, call } from '../support/media/captures.ts';
 import { needs } from '../support/prerequisites.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
 import { expectPassed } from '../support/results/verdicts.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../support/swarm/swarm-harness.ts';
 
 const sipp = needs('sipp');
 let kit: SwarmHarness;

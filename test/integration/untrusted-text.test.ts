@@ -9,10 +9,10 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { summarize } from '../../node/results/summary/summary.ts';
-import { type ControlServer, serveControl, socketPathOf } from '../../node/runtime/control.ts';
 import { renderSummary } from '../../node/results/render/terminal/summary.ts';
 import { renderCompactSummary } from '../../node/results/render/terminal/summary-compact.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
+import { type ControlServer, serveControl, socketPathOf } from '../../node/runtime/control.ts';
 import { sampleAggregate, sampleFacts } from '../support/results/sample-run.ts';
 import { builtProgram } from '../support/shared-build.ts';
 

@@ -37,7 +37,7 @@ const need: fc.Arbitrary<MixRequirements> = fc.record({
   cores: fc.nat(9),
   endpoints: fc.nat(6),
   areas: fc.array(
-    fc.record({ name: fc.constant('area'), places: fc.subarray([...places], { minLength: 1 }), cores: fc.nat(4), endpoints: fc.nat(3) }),
+    fc.record({ name: fc.constant('area'), regions: fc.subarray([...places], { minLength: 1 }), cores: fc.nat(4), endpoints: fc.nat(3) }),
     { maxLength: 2 },
   ),
   spotPercentMax: fc.constantFrom(0, 33, 50, 100),

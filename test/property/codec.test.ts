@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { verifyByNode } from '../../node/adapters/identity.ts';
 import { createFrameDecoder, encodeFrame } from '../../node/adapters/mesh/frames.ts';
-import type { EntryDraft } from '../../node/core/messages.ts';
 import { createMessageCodec } from '../../node/core/codec/message-codec.ts';
+import type { EntryDraft } from '../../node/core/messages.ts';
 import { author, entryCodec, sampleEntries, sampleGossip, sampleMessages } from '../support/swarm/wire-samples.ts';
 
 const messageCodec = createMessageCodec(entryCodec);

@@ -1,10 +1,10 @@
 // Window delivery (P6, P7) under seeded faults, and its costs in the cases that decide whether a large swarm survives.
 
 import { describe, expect, it } from 'vitest';
-import { hasNumber } from '../../node/base/number-set.ts';
-import type { NodeId } from '../../node/core/messages.ts';
-import { batchBytes, type DeliveryView, type NodeWindow, type WindowGroup } from '../../node/core/delivery/messages.ts';
 import { SIGNATURE_BYTES } from '../../node/base/binary/ed25519.ts';
+import { hasNumber } from '../../node/base/number-set.ts';
+import { batchBytes, type DeliveryView, type NodeWindow, type WindowGroup } from '../../node/core/delivery/messages.ts';
+import type { NodeId } from '../../node/core/messages.ts';
 import { DeliveryWorld, type Member, windowKey } from '../support/swarm/delivery-world.ts';
 
 const names = (prefix: string, count: number): NodeId[] => Array.from({ length: count }, (_, index) => `${prefix}${index}`);

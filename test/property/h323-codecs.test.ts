@@ -8,13 +8,13 @@ import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { H323UserInformation } from '../../node/protocols/h323/codec/h225.ts';
 import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../node/protocols/h323/codec/h245.ts';
+import { decodePer, encodePer } from '../../node/protocols/h323/codec/per/codec.ts';
+import type { AsnType } from '../../node/protocols/h323/codec/per/schema.ts';
 import { decodeQ931, encodeQ931 } from '../../node/protocols/h323/codec/q931.ts';
 import { RasMessage } from '../../node/protocols/h323/codec/ras.ts';
 import { encodeTpkt, TpktFramer } from '../../node/protocols/h323/codec/tpkt.ts';
-import { decodePer, encodePer } from '../../node/protocols/h323/codec/per/codec.ts';
-import type { AsnType } from '../../node/protocols/h323/codec/per/schema.ts';
-import { hex } from '../support/media/captures.ts';
 import { oneOf, pathsOf, randomBytes, randomValue } from '../support/h323/per-values.ts';
+import { hex } from '../support/media/captures.ts';
 
 /** Under `npm run fuzz`, each decoder runs a tenth of the requested iterations with a random seed. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;

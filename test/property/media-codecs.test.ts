@@ -5,12 +5,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
-import { pcapScript, wavScript } from '../../node/protocols/media/sources-files.ts';
 import { createDtmfDetector, dtmfPackets, parseDtmf } from '../../node/protocols/media/codec/dtmf.ts';
 import { readPcap } from '../../node/protocols/media/codec/pcap.ts';
 import { datagramOf } from '../../node/protocols/media/codec/pcap-udp.ts';
 import { SRTP_MALFORMED } from '../../node/protocols/media/codec/srtp.ts';
 import { readWav } from '../../node/protocols/media/codec/wav.ts';
+import { pcapScript, wavScript } from '../../node/protocols/media/sources-files.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { createSrtpReceiver, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
 

@@ -2,10 +2,10 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { metricSource } from '../../node/results/sources/nodes.ts';
-import { rowsOf } from '../../node/results/outputs/rows.ts';
-import { addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
 import { MERGE_LIMITS, type MergeRules, mergeWindows, type NodeWindow } from '../../node/core/delivery/merge-windows.ts';
+import { completeGroups } from '../../node/core/delivery/window-groups.ts';
+import { addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
+import { compactTimeline } from '../../node/results/aggregate/timeline.ts';
 import {
   ANY_TIME,
   collectWindowData,
@@ -14,10 +14,10 @@ import {
   startWatchers,
   toStoredAggregation,
 } from '../../node/results/analysis/run-aggregation.ts';
-import { compactTimeline } from '../../node/results/aggregate/timeline.ts';
-import { completeGroups } from '../../node/core/delivery/window-groups.ts';
-import { busyWindow, framed, fullWindow, MERGE_ALL } from '../support/swarm/swarm-windows.ts';
+import { rowsOf } from '../../node/results/outputs/rows.ts';
+import { metricSource } from '../../node/results/sources/nodes.ts';
 import { makeWindow } from '../support/results/windows.ts';
+import { busyWindow, framed, fullWindow, MERGE_ALL } from '../support/swarm/swarm-windows.ts';
 
 const LABELS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   a: { region: 'eu', vendor: 'aws' },

@@ -3,11 +3,11 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { curveEndMs } from '../../node/plan/load-profile.ts';
 import { expandShard, makePlan } from '../../node/plan/plan.ts';
 import type { PlannedSession, ScaleCommand } from '../../node/plan/plan-types.ts';
 import { plannedActive } from '../../node/plan/planned-load.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
-import { curveEndMs } from '../../node/plan/load-profile.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 const churn: Pick<ValidGroup, 'stay' | 'pause'> = {

@@ -4,10 +4,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { parseRtcp, type RtcpPacket, writeRtcp } from '../../node/protocols/media/codec/rtcp.ts';
 import { createMediaEngine } from '../../node/protocols/media/engine/engine.ts';
 import type { MediaStreamInit } from '../../node/protocols/media/engine/engine-types.ts';
 import { profileScript } from '../../node/protocols/media/sources.ts';
-import { parseRtcp, type RtcpPacket, writeRtcp } from '../../node/protocols/media/codec/rtcp.ts';
 import { createRecordingSeries } from '../support/media/media-series.ts';
 import { parseRtp, writeRtp } from '../support/media/rtp-packets.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';

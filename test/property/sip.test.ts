@@ -6,7 +6,6 @@ import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { createDestinationResolver } from '../../node/protocols/sip/transport/destinations.ts';
 import { formatAddress, parseAddress } from '../../node/protocols/sip/codec/address.ts';
 import { isAuthorized } from '../../node/protocols/sip/codec/digest.ts';
 import {
@@ -36,6 +35,7 @@ import { escapedUser, formatUri, parseUri, type SipUri, unescaped } from '../../
 import { isSameUri } from '../../node/protocols/sip/codec/uri-compare.ts';
 import { isMisrouted, parseVia, responseTarget, viaParametersOf } from '../../node/protocols/sip/codec/via.ts';
 import { viaText, writeRequest, writeResponse } from '../../node/protocols/sip/codec/write.ts';
+import { createDestinationResolver } from '../../node/protocols/sip/transport/destinations.ts';
 import { mutated } from '../support/sip/sip-mutations.ts';
 import { sipBytes, sipSamples, sipText } from '../support/sip/sip-samples.ts';
 import { invalidCases } from '../support/sip/torture/invalid.ts';

@@ -3,6 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { addNumber, createNumberSet, hasNumber, holesUpTo } from '../../node/base/number-set.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims } from '../../node/results/aggregate/aggregate.ts';
 import { gapsOf, selectMetric, taintedRatio } from '../../node/results/aggregate/aggregate-query.ts';
+import { LOST_PART } from '../../node/results/schemas/lost-parts.ts';
+import { timelineReport } from '../../node/results/summary/timeline-report.ts';
 import {
   createHistogram,
   encodedCount,
@@ -12,8 +14,6 @@ import {
   recordInHistogram,
   valueAtPercentile,
 } from '../../node/stats/histogram.ts';
-import { LOST_PART } from '../../node/results/schemas/lost-parts.ts';
-import { timelineReport } from '../../node/results/summary/timeline-report.ts';
 import { decodeWindow, encodeWindow } from '../../node/stats/window-codec.ts';
 import { makeWindow, type WindowSpec } from '../support/results/windows.ts';
 

@@ -4,15 +4,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
+import { onSyncMessage, requestMore } from '../../node/core/anti-entropy.ts';
 import { receiveEntries } from '../../node/core/append.ts';
 import { CORE_LIMITS, DEFAULT_TIMING } from '../../node/core/config.ts';
 import { noEffects } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
 import { createNode } from '../../node/core/node.ts';
-import { onSyncMessage, requestMore } from '../../node/core/anti-entropy.ts';
 import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
-import { chains, SEED } from '../support/swarm/core-arbitraries.ts';
 import { createLogBuilder } from '../support/log-builder.ts';
+import { chains, SEED } from '../support/swarm/core-arbitraries.ts';
 import { configOf, sealForTests } from '../support/swarm/story.ts';
 import { createSyncNet, type SyncNet } from '../support/swarm/sync-net.ts';
 

@@ -5,6 +5,7 @@ import { createHmac, createPublicKey, generateKeyPairSync, randomInt } from 'nod
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
+import { type MasterKey, SrtpReceiver } from '../../node/protocols/media/codec/srtp.ts';
 import { type OpenSsl, openSsl } from '../../node/protocols/media/openssl.ts';
 import { formatCandidate, parseCandidate, parseIceServerUrl, usableHost } from '../../node/protocols/webrtc/link/candidate.ts';
 import { DtlsTransport, fingerprintOf } from '../../node/protocols/webrtc/link/dtls.ts';
@@ -20,10 +21,9 @@ import {
   stunNumberOf,
   usernameOf,
 } from '../../node/protocols/webrtc/link/stun.ts';
-import { type MasterKey, SrtpReceiver } from '../../node/protocols/media/codec/srtp.ts';
+import { ManualClock } from '../support/manual-clock.ts';
 import { openSslNeed, rtpOf } from '../support/webrtc/link-harness.ts';
 import { ciphers, createSrtpSender } from '../support/webrtc/srtp-helpers.ts';
-import { ManualClock } from '../support/manual-clock.ts';
 
 const { QUILT_FUZZ: fuzzTurns } = process.env;
 const turns = Number(fuzzTurns ?? 2_000);

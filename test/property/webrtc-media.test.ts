@@ -4,9 +4,9 @@
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
-import { PUBLISH_PROFILES } from '../../node/protocols/webrtc/profiles.ts';
 import { parseRtcp } from '../../node/protocols/media/codec/rtcp.ts';
 import { readFeedback, writeNacks, writeTransportFeedback } from '../../node/protocols/media/codec/rtcp-feedback.ts';
+import { PUBLISH_PROFILES } from '../../node/protocols/webrtc/profiles.ts';
 import { createSimulatedLink } from '../support/webrtc/webrtc-simulated-link.ts';
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */

@@ -8,13 +8,13 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { EXIT, ok } from '../../node/base/errors.ts';
-import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
-import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
-import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
-import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
-import { parseScenario } from '../../node/scenario/parse.ts';
 import { renderProblems } from '../../node/base/yaml/problems.ts';
+import { parseScoutFile } from '../../node/faults/scout/scout-file.ts';
+import { loadEndpointTypes } from '../../node/runtime/registry/endpoint-registry.ts';
+import { loadFaultTypes } from '../../node/runtime/registry/fault-registry.ts';
+import { parseScenario } from '../../node/scenario/parse.ts';
 import { STAGES, scenarioSchema } from '../../node/scenario/schema.ts';
+import { AGGREGATIONS } from '../../node/stats/threshold-syntax.ts';
 import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
   anchorsOf,

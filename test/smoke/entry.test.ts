@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { lowerTestPriority } from '../support/test-priority.ts';
-import { olderNode } from '../support/swarm/older-node.ts';
 import { BUILD_MS_MAX, linkProgram, sharedBuild } from '../support/shared-build.ts';
+import { olderNode } from '../support/swarm/older-node.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const entryPath = join(rootPath, 'node', 'quilt-swarm.mjs');

@@ -12,11 +12,11 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../node/base/errors.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import { lowerTestPriority } from '../support/test-priority.ts';
-import { olderNode } from '../support/swarm/older-node.ts';
 import { declarePrograms } from '../support/program-gate.ts';
-import { linkProgram } from '../support/shared-build.ts';
 import { expectPassed, summaryIn } from '../support/results/verdicts.ts';
+import { linkProgram } from '../support/shared-build.ts';
+import { olderNode } from '../support/swarm/older-node.ts';
+import { lowerTestPriority } from '../support/test-priority.ts';
 
 const rootPath = fileURLToPath(new URL('../..', import.meta.url));
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));

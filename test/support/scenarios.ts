@@ -4,12 +4,12 @@
 import fc from 'fast-check';
 import { z } from 'zod';
 import { ok } from '../../node/base/errors.ts';
-import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
+import { renderProblems } from '../../node/base/yaml/problems.ts';
 import { type LoadStage, segmentsOf } from '../../node/plan/load-profile.ts';
+import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
 import type { EndpointKind } from '../../node/scenario/endpoint-kind.ts';
 import { NO_FILES, type ScenarioFiles } from '../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../node/scenario/parse.ts';
-import { renderProblems } from '../../node/base/yaml/problems.ts';
 
 /** Mock `http` and `exec` types with the minimum that validation needs. */
 export const mockEndpointKinds: readonly EndpointKind[] = [

@@ -5,8 +5,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type HarnessProcess, type SwarmHarness, ticketOf } from './swarm-harness.ts';
 import type { LabHost } from './network.ts';
+import { type HarnessProcess, type SwarmHarness, ticketOf } from './swarm-harness.ts';
 
 export interface LabScout {
   readonly on: LabHost;

@@ -4,8 +4,8 @@
 
 import { addNumber } from '../../node/base/number-set.ts';
 import { isLargeSwarm } from '../../node/core/config.ts';
-import type { NodeId } from '../../node/core/messages.ts';
 import { checkArrival, type DeliveryGate } from '../../node/core/delivery/gate.ts';
+import type { NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import {
   batchBytes,
   type DeliveryMessage,
@@ -21,8 +21,8 @@ import type { ReplicaConfig, ReplicaEffects, ReplicaState } from '../../node/cor
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../node/core/delivery/sender.ts';
 import { createStatusTracker, type StatusTracker, takeStatus } from '../../node/core/delivery/status.ts';
 import { keepsLog, watchDeliveryView } from '../../node/core/delivery/view.ts';
+import type { NodeId } from '../../node/core/messages.ts';
 import { windowBudgetBytes } from '../../node/results/aggregate/disk-estimate.ts';
-import type { NodeWindow } from '../../node/core/delivery/merge-windows.ts';
 import { failGuarantee } from './checkers/checker.ts';
 import { toNodeMs, toTrueMs } from './clock.ts';
 import { CARRIER_BYTES, COST_MS, IDLE_WINDOW_BYTES, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';

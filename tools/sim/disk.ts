@@ -3,9 +3,9 @@
 // in events.ts).
 
 import { addNumber, createNumberSet, type NumberSet } from '../../node/base/number-set.ts';
+import type { BatchOrigin, WindowBatch, WindowRange } from '../../node/core/delivery/messages.ts';
 import type { RestoredState } from '../../node/core/events.ts';
 import type { Entry, NodeId } from '../../node/core/messages.ts';
-import type { BatchOrigin, WindowBatch, WindowRange } from '../../node/core/delivery/messages.ts';
 import type { SimRandom } from './random.ts';
 
 interface ReplicatedEntry {

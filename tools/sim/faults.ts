@@ -3,8 +3,8 @@
 // crashed nodes that are meant to return restart.
 
 import { unreachable } from '../../node/base/assert.ts';
-import { mockSignCommand } from './mock-crypto.ts';
 import { forgedCommandFor, intrude } from './intruder.ts';
+import { mockSignCommand } from './mock-crypto.ts';
 import { connect, disconnect, topologyChanged } from './network/network.ts';
 import { crashNode, pauseNode, resumeNode, startNode } from './node-runner.ts';
 import type { FaultSpec } from './spec.ts';

@@ -4,10 +4,10 @@
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../node/results/aggregate/aggregate.ts';
-import { summarize } from '../../node/results/summary/summary.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import { isClaimWinner } from '../../node/runtime/statistics/claim-winner.ts';
+import { summarize } from '../../node/results/summary/summary.ts';
 import type { LoadedRun } from '../../node/runtime/load-run.ts';
+import { isClaimWinner } from '../../node/runtime/statistics/claim-winner.ts';
 import { summaryFacts } from '../../node/runtime/statistics/run-facts.ts';
 import type { EvaluateEffect } from './checkers/checker.ts';
 import { addRange } from './disk.ts';

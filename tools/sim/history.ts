@@ -2,9 +2,9 @@
 // stored wherever the protocol would have put them by now. These windows have no duration and no load. The batch logs
 // get one realistically sized batch per second, so a new voter takes a realistic time to copy them.
 
-import type { NodeId } from '../../node/core/messages.ts';
 import type { WindowBatch } from '../../node/core/delivery/messages.ts';
 import { applyBatch } from '../../node/core/delivery/replica.ts';
+import type { NodeId } from '../../node/core/messages.ts';
 import { CARRIER_BYTES, REGIONS, REMAINDER_BYTES, WINDOW_BYTES } from './costs.ts';
 import { countGroups, HISTORY_AUTHOR, isMerging, runSender, SIGNED } from './delivery.ts';
 import { storeBatch } from './disk.ts';

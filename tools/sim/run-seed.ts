@@ -2,8 +2,6 @@
 // the final state. Returns the coverage counts and any failure. A failing seed is run again with the transcript
 // enabled.
 
-import { createEventQueue } from './event-queue.ts';
-import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import { checkAvailability } from './checkers/availability.ts';
 import { type Checker, combineCheckers, type GuaranteeName, SimAlarm } from './checkers/checker.ts';
 import { createGhost, watchGhosts } from './checkers/ghost.ts';
@@ -18,12 +16,14 @@ import { checkReport } from './checkers/report.ts';
 import { core } from './core.ts';
 import { type Counts, createCounts } from './counts.ts';
 import { createDisk } from './disk.ts';
-import { drawSpec } from './generate/draw-spec.ts';
 import { createBacklog, createUsage } from './event-loop.ts';
+import { createEventQueue } from './event-queue.ts';
 import { heal, injectFault, submit } from './faults.ts';
+import { drawSpec } from './generate/draw-spec.ts';
 import { createGossipPeers, maintainMeshes } from './network/gossip-mesh.ts';
 import { createNetwork } from './network/network.ts';
 import { deliver, startNode, stepNode } from './node-runner.ts';
+import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import { endDeadlineMs, type NodeSpec, observerOf, type SimSpec } from './spec.ts';
 import { createTrace } from './trace.ts';
 import { createWorkers } from './workers.ts';

@@ -1,8 +1,8 @@
 // Formats the output of `npm run sim`: each failure with its replay command, and a final coverage summary.
 
 import { COUNTED } from './counts.ts';
-import type { RunSeedsResult } from './run-seeds.ts';
 import type { SimFailure } from './run-seed.ts';
+import type { RunSeedsResult } from './run-seeds.ts';
 
 export function describeFailure(failure: SimFailure, withLines: boolean): string {
   const lines = withLines ? failure.lines.map((line) => `    ${line.slice(0, 400)}\n`).join('') : '';

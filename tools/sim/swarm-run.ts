@@ -2,11 +2,11 @@
 // and measures the results that matter to an operator.
 
 import type { EndReason, Entry } from '../../node/core/messages.ts';
-import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import type { Checker, EvaluateEffect } from './checkers/checker.ts';
 import { toTrueMs } from './clock.ts';
 import { addHistory } from './history.ts';
 import { crashNode, pauseNode, resumeNode } from './node-runner.ts';
+import { createSimRandom, RANDOM_STREAM } from './random.ts';
 import { type SeedOptions, simulateOnce } from './run-seed.ts';
 import { type LargeSwarmOptions, swarmSpec } from './swarm-spec.ts';
 import { isUp, type SimNode, type SimWorld } from './world.ts';

@@ -5,8 +5,8 @@ import { createHash } from 'node:crypto';
 import { timingFor } from '../../node/core/config.ts';
 import type { Manifest } from '../../node/core/messages.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';
-import { createSimRandom, RANDOM_STREAM, type SimRandom } from './random.ts';
 import { REGIONS } from './costs.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from './random.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 
 export interface LargeSwarmOptions {

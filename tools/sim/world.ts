@@ -3,13 +3,11 @@
 
 import type { ExitName } from '../../node/base/errors.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
-import type { Effects, NodeEvent } from '../../node/core/events.ts';
-import type { Claim, Entry, NodeId } from '../../node/core/messages.ts';
 import type { WindowRange } from '../../node/core/delivery/messages.ts';
 import type { ReplicaEffects } from '../../node/core/delivery/replica-state.ts';
+import type { Effects, NodeEvent } from '../../node/core/events.ts';
+import type { Claim, Entry, NodeId } from '../../node/core/messages.ts';
 import type { Summary } from '../../node/results/schemas/summary-types.ts';
-import type { EventQueue } from './event-queue.ts';
-import type { SimRandom } from './random.ts';
 import type { Checkers } from './checkers/checker.ts';
 import type { SimClock } from './clock.ts';
 import type { Core, NodeState } from './core.ts';
@@ -17,11 +15,13 @@ import type { Counts } from './counts.ts';
 import type { SimDelivery } from './delivery.ts';
 import type { SimDisk } from './disk.ts';
 import type { LowPriorityBacklog, NodeUsage, SimWork } from './event-loop.ts';
+import type { EventQueue } from './event-queue.ts';
 import type { GossipPeers } from './network/gossip-mesh.ts';
 import type { SimNetwork } from './network/network.ts';
+import type { Handshakes } from './network/wan.ts';
+import type { SimRandom } from './random.ts';
 import type { NodeSpec, SimSpec } from './spec.ts';
 import type { Trace } from './trace.ts';
-import type { Handshakes } from './network/wan.ts';
 import type { SimWorkers } from './workers.ts';
 
 export type NodeStatus = 'unborn' | 'live' | 'paused' | 'crashed' | 'exited';

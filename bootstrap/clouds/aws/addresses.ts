@@ -6,10 +6,10 @@
 
 import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
-import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
-import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
-import type { Ec2Error } from './errors.ts';
 import { type ElasticIp, tagOf } from './api-types.ts';
+import { type CallEc2, type Ec2Result, hasEc2ErrorCode, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
+import type { Ec2Error } from './errors.ts';
+import { ec2TagsOf, listInstances, runTagFilters } from './listing.ts';
 
 const retryCodes = [
   'InvalidInstanceID',

@@ -8,8 +8,8 @@
 import { exponentialBackoff } from '../../../node/base/backoff.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { type Ec2Error, toEc2Error } from './errors.ts';
 import type { ActionName, Ec2Actions, SendToEc2 } from './api-types.ts';
+import { type Ec2Error, toEc2Error } from './errors.ts';
 
 export type Ec2Result<Value> = { readonly ok: true; readonly value: Value } | { readonly ok: false; readonly error: Ec2Error };
 

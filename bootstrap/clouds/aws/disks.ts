@@ -2,11 +2,11 @@
 // it is billed until it is deleted. Every volume is created with the run's tags. A volume that is still attached is
 // either deleted with its instance or is available at the next attempt.
 
+import type { Volume } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
-import { runTagFilters } from './listing.ts';
 import type { Ec2Error } from './errors.ts';
-import type { Volume } from './api-types.ts';
+import { runTagFilters } from './listing.ts';
 
 const PAGE = 500;
 const PAGES_MAX = 100;

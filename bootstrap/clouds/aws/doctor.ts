@@ -4,13 +4,13 @@
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
-import { groupNameOf } from './security-group.ts';
+import { NO_NETWORK, SUBNET_HINT } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
 import { DEFAULT_NETWORK, type FoundNetwork, findNetwork } from './network.ts';
-import { accountAttributes, elasticIpQuota } from './validate.ts';
-import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
 import { renderPolicy } from './permissions.ts';
-import { NO_NETWORK, SUBNET_HINT } from './errors.ts';
+import { buildRunInstancesInput, ec2PlacementsOf } from './run-instances.ts';
+import { groupNameOf } from './security-group.ts';
+import { accountAttributes, elasticIpQuota } from './validate.ts';
 
 const NO_VPC = 'none';
 

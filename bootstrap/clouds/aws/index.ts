@@ -7,16 +7,12 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type Cloud, type CloudComponents, type CloudLaunchRequest, type CloudType, type LaunchPlan, openPortsOf } from '../../cloud.ts';
+import type { OnProviderTime, SendToEc2 } from './api-types.ts';
 import { type CallEc2, createEc2Caller } from './calls.ts';
 import { checkRegion } from './doctor.ts';
-import { terminationReasons } from './termination-reasons.ts';
-import { terminateRun } from './terminate.ts';
-import { groupNameOf } from './security-group.ts';
+import { toEc2Error } from './errors.ts';
 import { fetchAwsAccountId } from './identity.ts';
 import { launchEc2Instances } from './launch.ts';
-import { listInstances, runTagFilters } from './listing.ts';
-import type { AwsLogin } from './login.ts';
-import { findNetwork, subnetIdsFrom } from './network.ts';
 import {
   type AwsLaunchSettings,
   checkInstanceRole,
@@ -25,16 +21,20 @@ import {
   validateLaunchTemplate,
   withLaunchSettings,
 } from './launch-settings.ts';
-import { USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
-import { architectureOf, batchesOf, ec2PlacementsOf } from './run-instances.ts';
+import { listInstances, runTagFilters } from './listing.ts';
+import type { AwsLogin } from './login.ts';
+import { findNetwork, subnetIdsFrom } from './network.ts';
+import { listAwsNetworkResources } from './network-resources.ts';
 import { renderPolicy } from './permissions.ts';
 import { readPriceList } from './price-list.ts';
-import { toEc2Error } from './errors.ts';
 import { rootVolumeFor } from './root-volume.ts';
+import { architectureOf, batchesOf, ec2PlacementsOf } from './run-instances.ts';
 import { loadAwsSdk, openAwsClient, openLogin } from './sdk.ts';
-import type { OnProviderTime, SendToEc2 } from './api-types.ts';
+import { groupNameOf } from './security-group.ts';
 import { spotPricesOf } from './spot-prices.ts';
-import { listAwsNetworkResources } from './network-resources.ts';
+import { terminateRun } from './terminate.ts';
+import { terminationReasons } from './termination-reasons.ts';
+import { USER_DATA_BYTES_MAX, validateEc2Request, validateEc2RequestOffline } from './validate.ts';
 
 export interface AwsCloudInit extends CloudComponents {
   /** Creates the client for a region, on first use. */

@@ -10,8 +10,6 @@
 import { isIP } from 'node:net';
 import type { CloudError } from '../../cloud.ts';
 import { parseCustomTags } from '../../custom-tags.ts';
-import type { CallEc2, Ec2Result } from './calls.ts';
-import { allowTcp } from './security-group.ts';
 import type {
   Ec2Actions,
   Ec2Tag,
@@ -23,6 +21,8 @@ import type {
   TagSpecification,
   TemplateData,
 } from './api-types.ts';
+import type { CallEc2, Ec2Result } from './calls.ts';
+import { allowTcp } from './security-group.ts';
 
 /** Fields that are added to every RunInstances request. */
 interface InstanceSettings {

@@ -4,8 +4,8 @@
 
 import type { CloudLaunchRequest, Instance, InstanceState } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
-import type { CallEc2, Ec2CallOptions, Ec2Result } from './calls.ts';
 import { type Ec2Filter, type Ec2Instance, type Ec2Tag, tagOf } from './api-types.ts';
+import type { CallEc2, Ec2CallOptions, Ec2Result } from './calls.ts';
 
 const PAGE = 1000;
 /** Guards against a server that paginates forever. */

@@ -3,11 +3,11 @@
 
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { type NetworkResource, TAG_KEYS } from '../../cloud.ts';
+import { type Ec2Tag, tagOf } from './api-types.ts';
 import type { CallEc2 } from './calls.ts';
 import { listUnattachedDisks } from './disks.ts';
-import { listSecurityGroups } from './security-group.ts';
 import { runTagFilters } from './listing.ts';
-import { type Ec2Tag, tagOf } from './api-types.ts';
+import { listSecurityGroups } from './security-group.ts';
 
 export async function listAwsNetworkResources(call: CallEc2): Promise<Result<readonly NetworkResource[]>> {
   const groups = await listSecurityGroups(call, null);

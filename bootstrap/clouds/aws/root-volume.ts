@@ -4,9 +4,9 @@
 
 import type { CloudLaunchRequest } from '../../cloud.ts';
 import { bootDiskGB } from '../../disk-size.ts';
+import type { BlockDevice } from './api-types.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsLaunchSettings, templateDataOf } from './launch-settings.ts';
-import type { BlockDevice } from './api-types.ts';
 
 interface RootDevice {
   readonly name: string;

@@ -7,9 +7,9 @@
 
 import { createHash } from 'node:crypto';
 import type { CloudLaunchRequest, Market } from '../../cloud.ts';
+import type { RunInstancesInput, TagSpecification } from './api-types.ts';
 import { ec2TagsOf } from './listing.ts';
 import type { Subnet } from './network.ts';
-import type { RunInstancesInput, TagSpecification } from './api-types.ts';
 
 /** Instances per call. Larger batches fail as a whole more often; smaller ones use more of the API rate limit. */
 const BATCH = 20;

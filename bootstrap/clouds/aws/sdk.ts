@@ -6,8 +6,8 @@
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
 import { proxySettings } from '../../../node/base/proxy-settings.ts';
 import type { CloudComponents } from '../../cloud.ts';
-import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
 import type { OnProviderTime, SendToEc2 } from './api-types.ts';
+import { type AwsKeys, type AwsKeysProvider, type AwsLogin, createLogin, isCredentialError } from './login.ts';
 
 export interface SdkInit extends Pick<CloudComponents, 'environment' | 'prompt'> {
   readonly region: string;

@@ -3,11 +3,11 @@
 // group with the same name but without the run's tags is not touched.
 
 import { type CloudComponents, type CloudLaunchRequest, firewallSuffixOf, openPortsOf, TAG_KEYS } from '../../cloud.ts';
+import { type IpPermission, type SecurityGroup, tagOf } from './api-types.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode } from './calls.ts';
+import { NO_GROUP } from './errors.ts';
 import { ec2TagsOf, runTagFilters } from './listing.ts';
 import type { AwsNetwork } from './network.ts';
-import { NO_GROUP } from './errors.ts';
-import { type IpPermission, type SecurityGroup, tagOf } from './api-types.ts';
 
 /** A small page suffices, because a run has at most two groups in a region. */
 const PAGE = 100;

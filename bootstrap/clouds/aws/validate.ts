@@ -6,8 +6,8 @@ import { suggestion } from '../../../node/base/suggest.ts';
 import type { CloudError, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';
 import { type AwsNetwork, zonesWithoutSubnet } from './network.ts';
-import { buildRunInstancesInput, ec2PlacementsOf, imageOf } from './run-instances.ts';
 import { isRegion } from './partitions.ts';
+import { buildRunInstancesInput, ec2PlacementsOf, imageOf } from './run-instances.ts';
 
 /** EC2 allows 16 KB before Base64 encoding. */
 export const USER_DATA_BYTES_MAX = 16_384;

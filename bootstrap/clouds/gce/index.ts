@@ -17,12 +17,12 @@ import {
   openPortsOf,
   type TerminateOutcome,
 } from '../../cloud.ts';
-import { isAlive, launchGceInstances } from './launch.ts';
+import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
 import { architectureOf, firewallRuleName } from './instance.ts';
 import { watchInstances } from './instance-watch.ts';
-import { renderRole } from './permissions.ts';
-import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
+import { isAlive, launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
+import { renderRole } from './permissions.ts';
 import { checkRegion, getGceRegion, USER_DATA_BYTES_MAX, validateGceRequest, validateGceRequestOffline, zonesOf } from './validate.ts';
 
 function createGceCloud(context: GceContext): Cloud {

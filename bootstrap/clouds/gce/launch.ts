@@ -8,10 +8,10 @@
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
 import type { Operation, OperationResult } from './compute-api.ts';
-import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFrom, requestIdOf } from './instance.ts';
-import { type InstanceWatch, watchInstances } from './instance-watch.ts';
 import { type GceContext, imageSize, listGceInstances } from './context.ts';
 import { ALREADY_EXISTS, isMaintenancePolicyError } from './errors.ts';
+import { type GcePlacement, type GoogleInstance, gceInstanceName, insertBody, instanceFrom, requestIdOf } from './instance.ts';
+import { type InstanceWatch, watchInstances } from './instance-watch.ts';
 import { openMeshPort, releaseAddress, reserveAddress } from './network-resources.ts';
 
 /** State that all instances of a request share. */

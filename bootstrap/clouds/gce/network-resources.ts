@@ -14,8 +14,8 @@ import {
   parseTagDescription,
 } from '../../cloud.ts';
 import type { GceResult, Operation, OperationResult, OperationWaitOptions } from './compute-api.ts';
-import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
 import { findNetwork, type GceContext } from './context.ts';
+import { firewallRuleName, gceInstanceName, requestIdOf } from './instance.ts';
 
 /** Creates no rule for port 0, where nodes only make outbound connections. */
 export async function openMeshPort(context: GceContext, request: CloudLaunchRequest): Promise<CloudError | null> {

@@ -4,8 +4,8 @@
 
 import type { CloudError, CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { GceResult } from './compute-api.ts';
-import { DEFAULT_IMAGE, imageOf, isAiZone } from './instance.ts';
 import { findNetwork, type GceContext, type GceListing, listGceInstances } from './context.ts';
+import { DEFAULT_IMAGE, imageOf, isAiZone } from './instance.ts';
 import { checkGceQuotas, type Quotas, type SizedRequest } from './quotas.ts';
 
 export const USER_DATA_BYTES_MAX = 256 * 1024;

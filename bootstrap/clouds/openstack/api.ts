@@ -10,14 +10,6 @@ import { exponentialBackoff } from '../../../node/base/backoff.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';
 import type { CloudComponents, CloudError } from '../../cloud.ts';
 import {
-  type CatalogEndpoint,
-  type KeystoneSession,
-  type KeystoneSessions,
-  keystoneLoginError,
-  networkError,
-  type OpenStackResult,
-} from './identity.ts';
-import {
   isAmbiguousOpenStackError,
   type OpenStackApiError,
   openStackError,
@@ -25,6 +17,14 @@ import {
   parseOpenStackError,
   toOpenStackError,
 } from './errors.ts';
+import {
+  type CatalogEndpoint,
+  type KeystoneSession,
+  type KeystoneSessions,
+  keystoneLoginError,
+  networkError,
+  type OpenStackResult,
+} from './identity.ts';
 
 export type OpenStackService = 'compute' | 'network' | 'image' | 'identity';
 

@@ -5,9 +5,9 @@
 import type { CloudComponents, CloudLaunchRequest, Instance } from '../../cloud.ts';
 import { TAG_KEYS } from '../../cloud.ts';
 import type { OpenStackApi } from './api.ts';
+import { openStackError } from './errors.ts';
 import type { OpenStackResult } from './identity.ts';
 import type { OpenStackSettings } from './profiles.ts';
-import { openStackError } from './errors.ts';
 import { instanceFrom, isDeleting, type LaunchResources, type NovaServer } from './server.ts';
 
 export interface OpenStackContext {

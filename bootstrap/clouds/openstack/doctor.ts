@@ -2,8 +2,8 @@
 // remaining quotas. All calls are read-only, because OpenStack has no dry run.
 
 import type { CloudError, CloudFinding } from '../../cloud.ts';
-import { addressQuota, type NovaLimits, quotasOf } from './validate.ts';
 import { findImage, findNetworks, listServers, type OpenStackContext } from './context.ts';
+import { addressQuota, type NovaLimits, quotasOf } from './validate.ts';
 
 export async function checkOpenStackRegion(context: OpenStackContext): Promise<readonly CloudFinding[]> {
   const { api, region, settings } = context;

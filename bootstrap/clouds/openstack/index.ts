@@ -16,16 +16,16 @@ import {
   openPortsOf,
 } from '../../cloud.ts';
 import { createOpenStackApi } from './api.ts';
+import { listServers, type OpenStackContext } from './context.ts';
 import { checkOpenStackRegion } from './doctor.ts';
-import { terminateOpenStackRun } from './terminate.ts';
 import { createKeystoneSessions, type KeystoneLogin, type KeystoneSessions } from './identity.ts';
 import { launchOpenStackInstances } from './launch.ts';
-import { validateOpenStackRequest, validateOpenStackRequestOffline } from './validate.ts';
+import { groupName, listOpenStackNetworkResources } from './network-resources.ts';
 import { renderAccessRules } from './permissions.ts';
-import { listServers, type OpenStackContext } from './context.ts';
 import { openstackSettings, rackspaceSettings, type SettingsForRegion } from './profiles.ts';
 import { USER_DATA_BYTES_MAX } from './server.ts';
-import { groupName, listOpenStackNetworkResources } from './network-resources.ts';
+import { terminateOpenStackRun } from './terminate.ts';
+import { validateOpenStackRequest, validateOpenStackRequestOffline } from './validate.ts';
 
 type OpenRegion = (
   region: string,

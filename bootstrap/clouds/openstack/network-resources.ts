@@ -14,8 +14,8 @@ import {
   parseTagDescription,
   TAG_KEYS,
 } from '../../cloud.ts';
-import type { OpenStackResult } from './identity.ts';
 import type { OpenStackContext } from './context.ts';
+import type { OpenStackResult } from './identity.ts';
 
 export const groupName = (request: CloudLaunchRequest): string => `quilt-${request.runId}${firewallSuffixOf(request)}`;
 const addressText = (request: CloudLaunchRequest, index: number): string =>

@@ -9,9 +9,9 @@
 import { createHash } from 'node:crypto';
 import { type CloudError, type CloudLaunchRequest, type Instance, TAG_KEYS } from '../../cloud.ts';
 import { BOOT_FOLDER, SELF_DELETE_FILE } from '../../kill-timer.ts';
+import type { OpenStackContext } from './context.ts';
 import type { OpenStackResult } from './identity.ts';
 import { accessRulePath } from './permissions.ts';
-import type { OpenStackContext } from './context.ts';
 
 /** Metadata key that holds the ID and secret of the instance's credential. */
 const CREDENTIAL_METADATA_KEY = 'quilt-end';

@@ -5,13 +5,13 @@
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
 import { curvePeak } from '../../plan/load-profile.ts';
-import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/capacity/types.ts';
 import { formatSearchStep } from '../../results/capacity/format.ts';
-import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';
+import type { CpuSplit, SearchEndReason, SearchStep } from '../../results/capacity/types.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
-import type { DriveRunOptions } from '../run/drive-run.ts';
+import { hasSeveralTypes, type SearchPlan, type SearchProgress } from '../../runtime/statistics/capacity-search.ts';
 import { makeManifest, makeRunId, signOperatorCommand } from '../control/operator.ts';
+import type { DriveRunOptions } from '../run/drive-run.ts';
 import { onSignals } from '../signals.ts';
 import { type PreparedSearch, RAMP_MS } from './prepare.ts';
 

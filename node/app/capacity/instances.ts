@@ -4,9 +4,9 @@
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import type { Shard } from '../../plan/plan-types.ts';
-import { sum } from '../../stats/numbers.ts';
 import { generatorCores } from '../../results/capacity/results.ts';
 import type { CpuSplit, GeneratorSize, SearchStep } from '../../results/capacity/types.ts';
+import { sum } from '../../stats/numbers.ts';
 import type { LaunchedPlan } from '../launch/cost.ts';
 import { formatOnFlags, selectInstances } from '../launch/instance-mix.ts';
 import { currentPrices } from '../launch/price-tables.ts';

@@ -3,17 +3,17 @@
 
 import { err, out } from '../../adapters/terminal.ts';
 import type { ExitName } from '../../base/errors.ts';
-import { plural } from '../../stats/units.ts';
 import { dropRunFolder } from '../../runtime/run-folder.ts';
+import { plural } from '../../stats/units.ts';
+import { finish, finishWithProblems } from '../finish.ts';
+import type { Extras } from '../options/extras.ts';
+import type { RunFlags } from '../options/run-flags.ts';
+import type { SwarmFlags } from '../options/swarm-options.ts';
+import { startRunFolder } from '../report/start-record.ts';
 import { composeSeedIn, saveTicket } from '../run/compose-seed.ts';
 import type { DriveRunOptions } from '../run/drive-run.ts';
-import type { Extras } from '../options/extras.ts';
-import { finish, finishWithProblems } from '../finish.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
-import type { RunFlags } from '../options/run-flags.ts';
 import { holdSignals, leaveEarly } from '../signals.ts';
-import { startRunFolder } from '../report/start-record.ts';
-import type { SwarmFlags } from '../options/swarm-options.ts';
 
 export interface JoinedFlags extends RunFlags, Pick<SwarmFlags, 'coordinatorTimeout'> {
   readonly listen: string;

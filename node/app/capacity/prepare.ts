@@ -1,23 +1,23 @@
 // Validates a capacity search before anything starts, and prepares its constant-load scenario, thresholds and rules.
 
 import { dirname } from 'node:path';
-import { writeConstantLoadScenario } from '../../scenario/constant-load.ts';
-import { isAddress } from '../../scenario/quick.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { meanDurationOf } from '../../plan/arrivals.ts';
+import { curvePeak } from '../../plan/load-profile.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { curvePeak } from '../../plan/load-profile.ts';
-import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
-import { sum } from '../../stats/numbers.ts';
 import { requestRules } from '../../results/aggregate/request-tally.ts';
 import { roundLoad } from '../../results/capacity/search.ts';
 import { type CapacityCriteria, isCapacityThreshold, type SecondAggregationConfig } from '../../results/capacity/seconds.ts';
 import type { SearchConfig, Sizing } from '../../results/capacity/types.ts';
+import { writeConstantLoadScenario } from '../../scenario/constant-load.ts';
+import { isAddress } from '../../scenario/quick.ts';
+import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
 import type { Extras } from '../options/extras.ts';
-import { type PreparedRun, prepareRead, type ScenarioFlags } from '../run/prepare-run.ts';
 import { readScenario, readScenarioFile } from '../plan/read-scenario.ts';
+import { type PreparedRun, prepareRead, type ScenarioFlags } from '../run/prepare-run.ts';
 
 export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
   readonly upTo: number;

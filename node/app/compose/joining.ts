@@ -8,9 +8,9 @@ import { err } from '../../adapters/terminal.ts';
 import { describeExit, fail, type Problem, type Result } from '../../base/errors.ts';
 import type { NodeExit } from '../../runtime/node-contract.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import type { ComposedNode, ComposeInit } from './compose-node.ts';
-import { programVersion, SOURCES_SUFFIX } from '../program-version.ts';
 import { readTicketArgument } from '../control/ticket-argument.ts';
+import { programVersion, SOURCES_SUFFIX } from '../program-version.ts';
+import type { ComposedNode, ComposeInit } from './compose-node.ts';
 
 /** Returns the node settings that a ticket determines. */
 export function settingsOf(

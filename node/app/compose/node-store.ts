@@ -8,8 +8,8 @@ import { wallNowMs } from '../../adapters/clock.ts';
 import { verifyByNode } from '../../adapters/identity.ts';
 import { openStore, type Store } from '../../adapters/store.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
-import { BATCH_LOG_FILE } from '../../runtime/statistics/replica-runner.ts';
 import type { EntryCodec } from '../../core/codec/entry-codec.ts';
+import { BATCH_LOG_FILE } from '../../runtime/statistics/replica-runner.ts';
 
 /** The parts of a data folder that belong to one swarm. */
 const SWARM_PARTS = ['store', BATCH_LOG_FILE, 'report'];

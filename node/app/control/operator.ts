@@ -9,13 +9,13 @@ import { encodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { type Identity, loadIdentity, makeIdentity, saveIdentity } from '../../adapters/identity.ts';
 import type { Result } from '../../base/errors.ts';
+import { signCommand } from '../../core/codec/command-signing.ts';
 import type { Manifest, OperatorCommand, SignedCommand } from '../../core/messages.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { stripeCounts } from '../../plan/plan.ts';
 import type { NodeLossPolicy, Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { signCommand } from '../../core/codec/command-signing.ts';
 
 const SWARM_KEY_BYTES = 32;
 const ID_BYTES = 6;

@@ -2,11 +2,11 @@
 // and only its committee and the nodes that need attention get a row.
 
 import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { formatCount, plural } from '../../stats/units.ts';
-import type { StatusNode, StatusView } from '../../runtime/control-handler.ts';
 import type { Style } from '../../results/render/terminal/style.ts';
 import { renderTable, type TerminalCell } from '../../results/render/terminal/table.ts';
 import { truncate } from '../../results/render/terminal/text.ts';
+import type { StatusNode, StatusView } from '../../runtime/control-handler.ts';
+import { formatCount, plural } from '../../stats/units.ts';
 
 const NODES_LISTED_IN_FULL = 20;
 const UNHEALTHY_SHOWN = 8;

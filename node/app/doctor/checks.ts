@@ -11,9 +11,9 @@ import { wallNowMs, wallStepMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { probeStore } from '../../adapters/store-probe.ts';
-import { linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
-import { connectionsPerWorker } from '../../plan/held-connections.ts';
 import { probeSetpriv } from '../../base/programs/setpriv.ts';
+import { connectionsPerWorker } from '../../plan/held-connections.ts';
+import { linuxCalls } from '../../protocols/media/udp/linux-calls.ts';
 import { portsPerAddress } from '../../protocols/websocket/source-addresses.ts';
 
 export interface ProbeResult {

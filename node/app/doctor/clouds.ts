@@ -3,11 +3,11 @@
 // generated from the table of API calls.
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { bundledPriceTables } from '../../../bootstrap/prices/table.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, print } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { openClouds } from '../launch/clouds.ts';
 import { portsFinding } from '../launch/ports.ts';
 

@@ -3,13 +3,13 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { out, print } from '../../adapters/terminal.ts';
+import { openHostMeters } from '../../faults/scout/meters/meters.ts';
+import type { ScoutFile } from '../../faults/scout/scout-file.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
-import type { ScoutFile } from '../../faults/scout/scout-file.ts';
-import { openHostMeters } from '../../faults/scout/meters/meters.ts';
-import { finish, finishWithProblems } from '../finish.ts';
 import { inspectHost } from '../faults/host-faults.ts';
 import { readScoutHost, scoutHostLines } from '../faults/scout-host.ts';
+import { finish, finishWithProblems } from '../finish.ts';
 
 interface FaultFinding {
   readonly type: string;

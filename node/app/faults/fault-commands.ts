@@ -3,18 +3,18 @@
 
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
-import { parseManualFault } from '../../scenario/validate/fault.ts';
-import { withStandardKeys } from '../../base/yaml/key-aliases.ts';
-import { parseYamlSource } from '../../base/yaml/source-map.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
+import { withStandardKeys } from '../../base/yaml/key-aliases.ts';
+import { parseYamlSource } from '../../base/yaml/source-map.ts';
+import type { FaultCommand } from '../../core/fault-injection.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
 import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 import { formatFaultHosts } from '../../faults/scheduler/host-selection.ts';
-import type { FaultCommand } from '../../core/fault-injection.ts';
-import { FAULT_LIMITS, type Fault, matchesWhere } from '../../plan/fault-types.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
+import { FAULT_LIMITS, type Fault, matchesWhere } from '../../plan/fault-types.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
+import { parseManualFault } from '../../scenario/validate/fault.ts';
 import { noCoordinatorProblem, runIdOf } from '../control/send-command.ts';
 
 export const makeCommandId = (): string => `h${randomBytes(6).toString('hex')}`;

@@ -3,8 +3,8 @@
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment, systemPath } from '../../adapters/environment.ts';
-import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import type { HostClock, HostRuntime } from '../../faults/scout/host-runtime.ts';
+import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { entryPaths } from '../entry-paths.ts';
 
 /** nft and tc are in folders that cron and some logins omit from PATH. */

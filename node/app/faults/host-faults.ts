@@ -6,12 +6,12 @@ import { environmentVariable } from '../../adapters/environment.ts';
 import type { Result } from '../../base/errors.ts';
 import type { HostProbe } from '../../faults/fault.ts';
 import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
-import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
-import type { ScoutFile } from '../../faults/scout/scout-file.ts';
-import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
+import { hostProbeOf } from '../../faults/scout/host-runtime.ts';
 import { FaultJournal } from '../../faults/scout/journal.ts';
 import { healLeftovers, type LeftoverFault } from '../../faults/scout/leftovers.ts';
-import { hostProbeOf } from '../../faults/scout/host-runtime.ts';
+import { createScoutExecutor } from '../../faults/scout/scout-executor.ts';
+import type { ScoutFile } from '../../faults/scout/scout-file.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import { stateFolder } from '../state-folder.ts';
 import { thisMachine } from './host-environment.ts';
 

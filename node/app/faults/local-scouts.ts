@@ -4,14 +4,14 @@
 
 import { parse } from 'node:path';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
 import { whereText } from '../../plan/fault-format.ts';
-import { plural } from '../../stats/units.ts';
+import { type FaultSchedule, matchesWhere } from '../../plan/fault-types.ts';
 import type { RuntimeClock } from '../../runtime/dependencies.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
 import { wait } from '../../runtime/runtime-clock.ts';
-import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
+import { plural } from '../../stats/units.ts';
 import { type KnownHost, planFaults } from '../plan/fault-plan.ts';
+import type { ChildNode, ChildNodes } from '../run/child-nodes.ts';
 import type { PreparedRun } from '../run/prepare-run.ts';
 import { readScoutHost } from './scout-host.ts';
 

@@ -2,14 +2,14 @@
 // --scout` and `doctor --scout` all use it, so they validate alike.
 
 import { hostname, networkInterfaces } from 'node:os';
+import { filesOf } from '../../api/registry-scan.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import type { Labels } from '../../plan/fault-types.ts';
+import { MONITOR_ONLY, readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 import { labelsText } from '../../plan/fault-format.ts';
+import type { Labels } from '../../plan/fault-types.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
-import { filesOf } from '../../api/registry-scan.ts';
-import { MONITOR_ONLY, readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
 
 /** Every series carries all labels in every second. */
 const LABELS_MAX = 16;

@@ -4,8 +4,8 @@
 
 import { createInterface } from 'node:readline';
 import { runHog } from '../../faults/scout/hog.ts';
-import { FaultJournal } from '../../faults/scout/journal.ts';
 import { messageOf } from '../../faults/scout/host-runtime.ts';
+import { FaultJournal } from '../../faults/scout/journal.ts';
 import { Watchdog, type WatchdogMessage } from '../../faults/scout/watchdog.ts';
 import { thisMachine } from './host-environment.ts';
 

@@ -5,9 +5,9 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync,
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
-import type { ArtifactStore } from '../../results/artifacts/store.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
+import type { ArtifactStore } from '../../results/artifacts/store.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import { openChosenStore } from '../options/artifact-store.ts';
 import type { OpenFlags } from '../report/open-run.ts';

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
 import { createProfiler, PROFILE_BLOCKS, type Profiler } from '../../results/compare/profile.ts';
 import type { ComparedRun } from '../../results/compare/runs.ts';
-import { requestsOf } from '../../results/summary/request-rows.ts';
-import type { WindowWatcher } from '../../results/analysis/run-aggregation.ts';
 import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
+import { requestsOf } from '../../results/summary/request-rows.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { type BaselineStore, noSuchBaseline } from './baseline-store.ts';
 import { type OpenFlags, openRun } from '../report/open-run.ts';
 import { isStoreAddress } from '../report/stored-report.ts';
 import { hasSameMeasurements } from '../report/stored-verdict.ts';
 import { findInvalidSummaryField } from '../report/summary-validation.ts';
+import { type BaselineStore, noSuchBaseline } from './baseline-store.ts';
 
 export const LATEST_RUN = join('runs', 'latest');
 

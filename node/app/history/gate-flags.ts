@@ -3,8 +3,8 @@
 
 import { InvalidArgumentError, Option } from 'commander';
 import type { ExitName } from '../../base/errors.ts';
-import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
 import { underHeading } from '../finish.ts';
+import { type BaselineStoreFlags, baselineName, baselinesOption } from './baseline-store.ts';
 
 export interface GateFlags extends BaselineStoreFlags {
   readonly baseline?: string;

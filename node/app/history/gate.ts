@@ -2,7 +2,6 @@
 // `compare`, and after a run with --baseline.
 
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
 import { columns, errLines, isTty, write } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
@@ -11,14 +10,15 @@ import { evaluateBudgets } from '../../results/compare/evaluate.ts';
 import { type ComparedRun, compareRuns, gateIntervals, scenarioNotes } from '../../results/compare/runs.ts';
 import { runWithoutSecrets } from '../../results/compare/secrets.ts';
 import type { EvaluatedRun } from '../../results/render/html/compare-page.ts';
-import { createRunRedactor, redactStrings } from '../../results/summary/secrets.ts';
+import { renderVerdicts } from '../../results/render/terminal/comparison.ts';
 import { planWarning, requestPairs } from '../../results/render/view/run-pairs.ts';
+import { createRunRedactor, redactStrings } from '../../results/summary/secrets.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { finishWithProblems } from '../finish.ts';
+import { wantsColor } from '../run/live-dashboard.ts';
 import { withBaselineStore } from './baseline-store.ts';
 import { readBaseline, readRun } from './compared-run.ts';
-import { finishWithProblems } from '../finish.ts';
 import type { GateFlags, RunGate, RunGateFlags } from './gate-flags.ts';
-import { wantsColor } from '../run/live-dashboard.ts';
 
 /** A value with a comparison operator is a budget. Otherwise it may name a file of budgets. */
 function readBudgets(given: string): Result<readonly Budget[]> {

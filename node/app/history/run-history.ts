@@ -6,13 +6,13 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
+import { fail, ok, type Result } from '../../base/errors.ts';
 import { type FetchRunRequest, fetchRun, listStoredRuns } from '../../results/artifacts/fetch-run.ts';
 import type { ArtifactStore } from '../../results/artifacts/store.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
-import { withoutSecrets } from '../../results/summary/secrets.ts';
-import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
-import { type FoundRun, readingsOf, type UnreadRun } from '../../results/trend/trend.ts';
 import { planWarning } from '../../results/render/view/run-pairs.ts';
+import { SUMMARY_VERSION, type Summary } from '../../results/schemas/summary-types.ts';
+import { withoutSecrets } from '../../results/summary/secrets.ts';
+import { type FoundRun, readingsOf, type UnreadRun } from '../../results/trend/trend.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { openChosenStore } from '../options/artifact-store.ts';
 import type { OpenFlags } from '../report/open-run.ts';

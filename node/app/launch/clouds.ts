@@ -4,6 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import type { Cloud, CloudComponents, CloudType } from '../../../bootstrap/cloud.ts';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import type { FleetComponents, FleetJournal } from '../../../bootstrap/fleet-record.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import { combineJournals, LAUNCHES_FOLDER, type LaunchJournals } from '../../../bootstrap/launch-journals.ts';
@@ -14,10 +15,9 @@ import { promptLine } from '../../adapters/keyboard.ts';
 import { useProxies } from '../../adapters/proxies.ts';
 import { err } from '../../adapters/terminal.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
-import { createCloudWaitMessages } from './cloud-wait-messages.ts';
 import { stateFolder } from '../state-folder.ts';
+import { createCloudWaitMessages } from './cloud-wait-messages.ts';
 
 /** The launcher's environment, as stored in a launch record. */
 export type LaunchEnvironment = Pick<LaunchRecord, 'whereabouts' | 'account'>;

@@ -3,19 +3,19 @@
 // continues without members that fail to start, as long as a majority does.
 
 import { randomBytes } from 'node:crypto';
+import type { ProgramBundle } from '../../../bootstrap/bundle/program-bundle.ts';
 import type { Instance } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
 import { cloudOf, type FleetComponents, type FleetPart, isAlive } from '../../../bootstrap/fleet-record.ts';
 import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
-import type { ProgramBundle } from '../../../bootstrap/bundle/program-bundle.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type LaunchHost, parseHost } from './host.ts';
 import { instanceCountOf } from './layout.ts';
-import { commonBoot, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest, userDataOf } from './requests.ts';
-import { BUNDLE_PORT, freeLoopbackPorts } from './ports.ts';
 import { consoleCommands } from './missing-instances.ts';
+import { BUNDLE_PORT, freeLoopbackPorts } from './ports.ts';
+import { commonBoot, type LaunchRequestContext, LOOPBACK, toCloudLaunchRequest, userDataOf } from './requests.ts';
 
 /** Each member is a separate launch request, because it has its own keys. */
 export interface CommitteeMember extends FleetPart {

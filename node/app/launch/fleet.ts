@@ -8,20 +8,20 @@ import { type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf }
 import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { finish, finishWithProblems } from '../finish.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import { type DriveRunOptions, driveRun, type ManagedNodes } from '../run/drive-run.ts';
-import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
-import { finish, finishWithProblems } from '../finish.ts';
-import type { LaunchInterrupts } from './interrupts.ts';
 import { capacityShortfall } from './capacity.ts';
 import { STRAGGLER_MS } from './committee.ts';
+import type { LaunchInterrupts } from './interrupts.ts';
 import { instanceCountOf, loadOf } from './layout.ts';
+import { watchInstanceJoins } from './missing-instances.ts';
 import { isConfirmedForming, observeRun } from './observer.ts';
 import { portsLine } from './ports.ts';
 import { createTakeover } from './takeover.ts';
-import type { LaunchContext } from './types.ts';
 import { createLaunchTeardown, exitAfterTeardown, terminateAndRethrow, unconfirmedTeardown } from './teardown.ts';
-import { watchInstanceJoins } from './missing-instances.ts';
+import { type TerminationWatchOptions, watchTerminations } from './terminated-instances.ts';
+import type { LaunchContext } from './types.ts';
 
 /** Time for remote nodes to deliver their last windows after "stop now". Later data is lost. */
 const STOP_MS_MAX = 20_000;

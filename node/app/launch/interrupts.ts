@@ -3,8 +3,8 @@
 
 import type { FleetComponents } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
-import { createTeardownWait } from './teardown.ts';
 import { onSignals } from '../signals.ts';
+import { createTeardownWait } from './teardown.ts';
 
 export interface LaunchInterrupts {
   /** Aborts at the first interrupt. */

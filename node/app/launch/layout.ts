@@ -9,10 +9,10 @@ import { vcpusOf } from '../../../bootstrap/prices.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { estimateDiskBytes } from '../../results/aggregate/disk-estimate.ts';
 import { plural } from '../../stats/units.ts';
+import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 import { minNodesProblem } from './capacity.ts';
 import type { LaunchedPlan } from './cost.ts';
 import { currentPrices } from './price-tables.ts';
-import { type MinNodes, minNodesOption, resolveMinNodes } from '../options/swarm-options.ts';
 
 export interface LayoutFlags {
   readonly committee?: number;

@@ -15,12 +15,12 @@ import {
 } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
+import type { NodeExit, NodeProcess } from '../../runtime/node-contract.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
+import { type OpenFlags, openRun } from '../report/open-run.ts';
 import type { Seed } from '../run/compose-seed.ts';
 import type { ManagedNodes } from '../run/drive-run.ts';
-import { type OpenFlags, openRun } from '../report/open-run.ts';
 import { summaryText } from '../run-report.ts';
 
 const POLL_MS = { local: 1000, remote: 15_000 };

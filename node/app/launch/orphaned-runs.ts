@@ -3,8 +3,8 @@
 // problem, never as empty.
 
 import { checkAccountMatches } from '../../../bootstrap/fleet-accounts.ts';
-import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { FleetRegion } from '../../../bootstrap/fleet-record.ts';
+import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { LaunchRecord } from '../../../bootstrap/launch-journal.ts';
 import type { LaunchJournals } from '../../../bootstrap/launch-journals.ts';
 import { stateOfLauncher } from '../../../bootstrap/launcher.ts';

@@ -2,9 +2,9 @@
 // CPU architecture. Such instances would be billed until the join timeout, so `launch` rejects them. `plan` only warns,
 // because it may run on a different computer.
 
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import type { Problem } from '../../base/errors.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 
 /** Values as in Node's `process`. */
 export interface HostPlatform {

@@ -4,8 +4,8 @@
 // what may remain.
 
 import type { PendingLaunch } from '../../../bootstrap/fleet.ts';
-import { awaitSelfTermination, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { awaitSelfTermination, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import { err } from '../../adapters/terminal.ts';
 import type { ExitName, Problem } from '../../base/errors.ts';
 

@@ -3,18 +3,18 @@
 import type { ExitName } from '../../base/errors.ts';
 import type { ArtifactsOptions } from '../../runtime/node-artifacts.ts';
 import type { OutputsOptions } from '../../runtime/telemetry/node-outputs.ts';
-import type { OpenClouds } from './clouds.ts';
-import type { DriveRunOptions } from '../run/drive-run.ts';
+import type { GateFlags, RunGate } from '../history/gate-flags.ts';
 import type { OpenConsole } from '../options/console-flags.ts';
 import type { Extras } from '../options/extras.ts';
-import type { GateFlags, RunGate } from '../history/gate-flags.ts';
-import type { LaunchCost, LaunchedPlan } from './cost.ts';
-import type { LaunchHost } from './host.ts';
-import type { LaunchLayout } from './layout.ts';
-import type { InstanceFlags } from './instance-mix.ts';
-import type { PreparedRun } from '../run/prepare-run.ts';
 import type { RunFlags } from '../options/run-flags.ts';
 import type { SwarmFlags } from '../options/swarm-options.ts';
+import type { DriveRunOptions } from '../run/drive-run.ts';
+import type { PreparedRun } from '../run/prepare-run.ts';
+import type { OpenClouds } from './clouds.ts';
+import type { LaunchCost, LaunchedPlan } from './cost.ts';
+import type { LaunchHost } from './host.ts';
+import type { InstanceFlags } from './instance-mix.ts';
+import type { LaunchLayout } from './layout.ts';
 
 export interface RawLaunchFlags extends RunFlags, InstanceFlags, GateFlags, SwarmFlags {
   readonly host?: LaunchHost;

@@ -1,11 +1,11 @@
 // Runs the one endpoint of a group in `run --once`, and decides from what the endpoint reports whether it succeeded.
 
-import type { TraceEvent } from '../../base/trace.ts';
 import type { EndpointType, OncePlan } from '../../api/endpoint.ts';
+import type { TraceEvent } from '../../base/trace.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
-import type { Series } from '../../stats/stats-types.ts';
-import type { WorkerGroup } from '../../runtime/worker/group.ts';
 import { type RunningSession, type SessionScope, startSession } from '../../runtime/worker/endpoint-session.ts';
+import type { WorkerGroup } from '../../runtime/worker/group.ts';
+import type { Series } from '../../stats/stats-types.ts';
 import type { GroupResult, OnceEvent } from './events.ts';
 
 export class GroupRun {

@@ -1,8 +1,8 @@
 // Formats the sanitized events of `run --once` as text. As in `curl -v`, > marks what was sent, < what was received and
 // * everything else.
 
-import type { Style } from '../../results/render/terminal/style.ts';
 import type { TraceProtocol } from '../../base/trace.ts';
+import type { Style } from '../../results/render/terminal/style.ts';
 import type { GroupResult, PrintedEvent, PrintedMessage } from './events.ts';
 
 /** The start lines of the other protocols are self-explanatory. */

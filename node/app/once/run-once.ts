@@ -4,28 +4,28 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isAddress } from '../../scenario/quick.ts';
-import { createStyle } from '../../results/render/terminal/style.ts';
 import { monotonicNowMs } from '../../adapters/clock.ts';
 import { isColorDisabled } from '../../adapters/environment.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
 import { EXIT } from '../../base/errors.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { createStyle } from '../../results/render/terminal/style.ts';
 import { decodeBundle, unpackBundle } from '../../runtime/bundle.ts';
 import { linkExtras } from '../../runtime/load-run.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
-import type { Extras } from '../options/extras.ts';
+import { isAddress } from '../../scenario/quick.ts';
 import { finish, finishWithProblems } from '../finish.ts';
-import { prepareRun } from '../run/prepare-run.ts';
+import type { Extras } from '../options/extras.ts';
 import type { RunFlags } from '../options/run-flags.ts';
+import { prepareRun } from '../run/prepare-run.ts';
 import { onSignals } from '../signals.ts';
 import { createEventLog, type EventLog } from './event-log.ts';
 import type { PrintedEvent } from './events.ts';
+import { executeOnce, type OnceOutcome } from './execute.ts';
 import type { OnceFlags } from './flags.ts';
 import { createMasker, NO_MASKING } from './masking.ts';
 import { PROVISION } from './meeting.ts';
-import { executeOnce, type OnceOutcome } from './execute.ts';
 import { createRenderer } from './render.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */

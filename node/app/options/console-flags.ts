@@ -3,8 +3,8 @@
 import { Option } from 'commander';
 import type { Problem } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
-import { tlsOf } from './console-listen.ts';
 import { listenArgument } from '../finish.ts';
+import { tlsOf } from './console-listen.ts';
 
 export interface ConsoleFlags {
   /** True selects a free loopback port. */

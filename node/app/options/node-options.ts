@@ -3,8 +3,8 @@
 
 import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
-import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import { parseDuration } from '../../base/duration.ts';
+import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { WORKERS_MAX } from '../../plan/held-connections.ts';
 import type { Plan } from '../../plan/plan-types.ts';

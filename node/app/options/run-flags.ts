@@ -5,14 +5,14 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { fail } from '../../base/errors.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
+import { type OutputFlags, outputOptions } from '../compose/outputs.ts';
+import { finishWithProblems, nameValue, underHeading } from '../finish.ts';
+import { type SummaryMode, summaryModeOption } from '../run-report.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './console-flags.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
-import { finishWithProblems, nameValue, underHeading } from '../finish.ts';
 import { aliased } from './flag-aliases.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
-import { type OutputFlags, outputOptions } from '../compose/outputs.ts';
-import { type SummaryMode, summaryModeOption } from '../run-report.ts';
 
 /** `Value` is the type that Commander parses the flag into. It exists only at the type level. */
 interface Flag<Value> {

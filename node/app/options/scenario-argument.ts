@@ -4,8 +4,8 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import { isAddress } from '../../scenario/quick.ts';
 import { nearest } from '../../base/suggest.ts';
+import { isAddress } from '../../scenario/quick.ts';
 
 /** A host name needs a port, to distinguish it from a file name. */
 const HOST = /^((localhost|\d+\.\d+\.\d+\.\d+)(:\d{1,5})?|(\[[\da-f:.]+\]|[\w-]+(\.[\w-]+)*):\d{1,5})([/?]\S*)?$/i;

@@ -1,11 +1,11 @@
 // Renders the fault schedule for `validate` and `plan`: each fault by its earliest time, with its hosts, the resources
 // that it affects, and whether the known hosts allow it.
 
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { formatDuration } from '../../base/duration.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { FaultScope } from '../../faults/fault.ts';
-import type { Labels } from '../../plan/fault-types.ts';
 import { conditionText, labelsText, scheduledFaultText, searchText, whereText } from '../../plan/fault-format.ts';
+import type { Labels } from '../../plan/fault-types.ts';
 import type { FaultPlan, FaultPlanRow, HostFaultVerdict } from './fault-plan.ts';
 import { section } from './plan-view.ts';
 

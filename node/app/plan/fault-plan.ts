@@ -3,16 +3,16 @@
 // are problems. Missing prerequisites on a host are reported by its scout when the swarm forms.
 
 import { Option } from 'commander';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { FaultRegistry, FaultScope } from '../../faults/fault.ts';
+import { policyViolationOf } from '../../faults/scout/fault-policy.ts';
+import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
+import { labelsText } from '../../plan/fault-format.ts';
 import { earliestMsOf } from '../../plan/fault-times.ts';
 import { type Fault, type FaultSchedule, hasLabels, type Labels, type PlannedFault } from '../../plan/fault-types.ts';
-import { labelsText } from '../../plan/fault-format.ts';
 import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
-import { readScoutFile, type ScoutFile } from '../../faults/scout/scout-file.ts';
-import { policyViolationOf } from '../../faults/scout/fault-policy.ts';
 
 export interface KnownHost {
   readonly path: string;

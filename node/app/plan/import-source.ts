@@ -3,11 +3,11 @@
 
 import { readdirSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
-import type { ImportSource } from '../../scenario/import/importer.ts';
 import { err } from '../../adapters/terminal.ts';
 import { readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import type { ImportSource } from '../../scenario/import/importer.ts';
 
 export const STANDARD_INPUT = '-';
 

@@ -6,15 +6,15 @@ import type { LaunchRequest } from '../../../bootstrap/launch-request.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Assignment, assign } from '../../core/assign.ts';
 import type { RosterMember } from '../../core/messages.ts';
-import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { minEqualNodesProblem } from '../launch/capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
-import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
 import { type InstanceFlags, membersOf, selectInstances } from '../launch/instance-mix.ts';
-import type { NodeAllocation } from './plan-view.ts';
+import { type LaunchLayout, type LayoutFlags, planLayout } from '../launch/layout.ts';
 import { type MinNodes, resolveMinNodes } from '../options/swarm-options.ts';
+import type { NodeAllocation } from './plan-view.ts';
 
 export interface PlacedPlan {
   readonly plan: Plan;

@@ -1,8 +1,8 @@
 // Renders the output of `quilt-swarm plan`: the groups with their sizes and times, a chart of active endpoints, each
 // node's allocation, and the thresholds. It does no I/O, and a golden test checks the exact text.
 
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { formatDuration } from '../../base/duration.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';

@@ -3,15 +3,6 @@
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
 import { basename, delimiter, dirname, isAbsolute, join, normalize } from 'node:path';
-import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
-import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
-import { parseScenario } from '../../scenario/parse.ts';
-import { renderNote } from '../../base/yaml/problems.ts';
-import { isAddress, quickRun } from '../../scenario/quick.ts';
-import { encodingGuessNote } from '../../scenario/data/read-table.ts';
-import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
-import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
-import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { err } from '../../adapters/terminal.ts';
@@ -19,11 +10,20 @@ import { readFileOrPipe, readWholeFile } from '../../adapters/whole-file.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem } from '../../base/errors.ts';
 import { hostOf } from '../../base/host-port.ts';
+import { renderNote } from '../../base/yaml/problems.ts';
+import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { BUNDLE_BYTES_MAX } from '../../runtime/bundle.ts';
-import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import type { ReadScenario } from '../../runtime/load-run.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes, typesMentionedIn } from '../../runtime/registry/endpoint-registry.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { encodingGuessNote } from '../../scenario/data/read-table.ts';
+import type { ScenarioFiles } from '../../scenario/endpoint-kind.ts';
+import { parseScenario } from '../../scenario/parse.ts';
+import { isAddress, quickRun } from '../../scenario/quick.ts';
+import { type LoadTotal, writeTotal } from '../../scenario/total.ts';
+import { UNKNOWN_TYPE } from '../../scenario/validate/groups.ts';
+import { unresolvedProblems } from '../../scenario/validate/unresolved-hosts.ts';
 import { missingHint } from '../options/scenario-argument.ts';
 
 function isExecutable(path: string): boolean {

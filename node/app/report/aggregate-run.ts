@@ -7,8 +7,9 @@ import { monotonicNowMs } from '../../adapters/clock.ts';
 import { err } from '../../adapters/terminal.ts';
 import { ok, type Result } from '../../base/errors.ts';
 import { createAggregate } from '../../results/aggregate/aggregate.ts';
-import { type AggregationFacts, violatedPrecondition } from '../../results/analysis/aggregate-preconditions.ts';
+import { rollupKey } from '../../results/aggregate/timeline.ts';
 import { regionScope } from '../../results/aggregate/traces.ts';
+import { type AggregationFacts, violatedPrecondition } from '../../results/analysis/aggregate-preconditions.ts';
 import {
   createRunAggregation,
   type OnWindow,
@@ -18,8 +19,8 @@ import {
   toStoredAggregation,
   type WindowWatcher,
 } from '../../results/analysis/run-aggregation.ts';
-import { rollupKey } from '../../results/aggregate/timeline.ts';
-import { formatBytes, formatDuration } from '../../stats/units.ts';
+import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
+import { RUN_FILES } from '../../runtime/run-folder.ts';
 import {
   CHECKPOINT_WINDOWS_MIN,
   fingerprintOf,
@@ -27,10 +28,9 @@ import {
   unusableCheckpoint,
   writeCheckpoint,
 } from '../../runtime/statistics/checkpoint-file.ts';
-import { loadWindowSources } from '../../runtime/registry/metric-registry.ts';
-import { RUN_FILES } from '../../runtime/run-folder.ts';
-import { aggregateWindows } from './aggregate-windows.ts';
+import { formatBytes, formatDuration } from '../../stats/units.ts';
 import { programVersion } from '../program-version.ts';
+import { aggregateWindows } from './aggregate-windows.ts';
 
 export interface AggregateRunOptions {
   /** In addition to the metric sources that read windows. */

@@ -2,9 +2,11 @@
 // from unknown nodes, or with load at a time when the run had none, are deferred to a second pass. An intact folder
 // yields exactly the coordinator's result, and anomalies are recorded for the report.
 
+import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
 import { addWindowToAggregate, hasWindow } from '../../results/aggregate/aggregate.ts';
-import { createDataProblems, type DataProblems } from '../../results/analysis/missing.ts';
+import { compactTimeline } from '../../results/aggregate/timeline.ts';
 import { type AggregationFacts, limitsText } from '../../results/analysis/aggregate-preconditions.ts';
+import { createDataProblems, type DataProblems } from '../../results/analysis/missing.ts';
 import {
   collectWindowData,
   hasLoad,
@@ -13,8 +15,6 @@ import {
   type RunAggregation,
   withoutLosingClaims,
 } from '../../results/analysis/run-aggregation.ts';
-import { compactTimeline } from '../../results/aggregate/timeline.ts';
-import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
 import { type ReadOptions, readWindowFile } from '../../runtime/statistics/window-file.ts';
 
 export interface AggregateWindowsOptions extends Omit<ReadOptions, 'onDamage'> {

@@ -10,8 +10,8 @@ import { parseDuration } from '../../base/duration.ts';
 import type { Problem } from '../../base/errors.ts';
 import type { AnalyzedRun } from '../../results/analysis/analyze.ts';
 import { csvLines, hlogLines } from '../../results/analysis/formats.ts';
-import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import { reportPage } from '../../results/render/html/report-page.ts';
+import type { Analysis, Marker } from '../../results/schemas/analysis-types.ts';
 import type { RunSummary } from '../../results/schemas/summary-types.ts';
 
 const PAGE = 'report.html';

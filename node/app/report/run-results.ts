@@ -5,10 +5,10 @@
 import { ok, type Result } from '../../base/errors.ts';
 import { latencyMetrics } from '../../results/aggregate/locations.ts';
 import { heatColumns, timelineReport } from '../../results/summary/timeline-report.ts';
-import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
-import { rebuildReport } from './rebuild-report.ts';
+import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { summaryText } from '../run-report.ts';
+import { rebuildReport } from './rebuild-report.ts';
 import { lostRunFolder, storedReport, storedTimeline } from './stored-run.ts';
 
 interface Results extends LiveTimeline {

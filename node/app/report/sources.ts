@@ -6,11 +6,11 @@ import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
 import { readFileOrPipe } from '../../adapters/whole-file.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/sources/shared/source-config.ts';
-import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/sources/shared/saved-readings.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
+import type { RunSummary, Summary } from '../../results/schemas/summary-types.ts';
 import {
   type ChosenSource,
   checkSource,
@@ -20,14 +20,14 @@ import {
   sourceTitleOf,
 } from '../../results/sources/shared/pull.ts';
 import { gapOf } from '../../results/sources/shared/reading-builder.ts';
-import type { MetricSourceData } from '../../results/schemas/analysis-types.ts';
-import type { RunSummary, Summary } from '../../results/schemas/summary-types.ts';
-import { formatClock } from '../../stats/units.ts';
+import { mergeWithSaved, type PulledReading, settingsHashOf } from '../../results/sources/shared/saved-readings.ts';
+import { chooseSources, entriesOfFile, entryOfFlag, type SourceEntry } from '../../results/sources/shared/source-config.ts';
 import { loadMetricSources } from '../../runtime/registry/metric-registry.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
+import { formatClock } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
-import { NOT_EVALUATED_MESSAGE } from './rebuild-report.ts';
 import type { SourceFlags } from '../options/source-flags.ts';
+import { NOT_EVALUATED_MESSAGE } from './rebuild-report.ts';
 import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;

@@ -6,12 +6,12 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { EndReason } from '../../core/messages.ts';
 import { isProcessAlive } from '../../base/programs/process-status.ts';
+import type { EndReason } from '../../core/messages.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { socketPathOf } from '../../runtime/control.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 
 const REPORT_FOLDER = 'report';
 

@@ -2,12 +2,12 @@
 // log. It polls the local node, which queries the coordinator, so every node shows the same data. The Scoreboard
 // renders it.
 
-import { createScoreboard } from '../../results/render/terminal/live/live.ts';
 import { isColorDisabled } from '../../adapters/environment.ts';
 import { canReadKeys } from '../../adapters/keyboard.ts';
 import { columns, err, isTty, onResize, rows, write } from '../../adapters/terminal.ts';
-import type { RuntimeClock } from '../../runtime/dependencies.ts';
+import { createScoreboard } from '../../results/render/terminal/live/live.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
+import type { RuntimeClock } from '../../runtime/dependencies.ts';
 
 export interface LiveDashboardInit {
   readonly clock: RuntimeClock;

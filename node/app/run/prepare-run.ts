@@ -1,7 +1,6 @@
 // Validates and prepares a run before anything starts: the scenario and its files, its plan, the bundle, and the target
 // host names. All problems are reported together (exit 104).
 
-import { isAddress } from '../../scenario/quick.ts';
 import { unresolvedHosts } from '../../adapters/name-lookup.ts';
 import { assert } from '../../base/assert.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
@@ -11,6 +10,7 @@ import { makePlan, withoutRows } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { encodeBundle, packBundle } from '../../runtime/bundle.ts';
+import { isAddress } from '../../scenario/quick.ts';
 import type { Extras } from '../options/extras.ts';
 import { readScenarioFile } from '../plan/read-scenario.ts';
 

@@ -1,9 +1,9 @@
 // Handles SIPp-style keys during a run, on a terminal only. Each key becomes the same signed command that `scale` or
 // `stop` sends, so it applies to the whole swarm and is recorded in its log.
 
-import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../results/render/terminal/live/keys.ts';
 import { listenToKeys } from '../../adapters/keyboard.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
+import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../results/render/terminal/live/keys.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 
 export interface RunKeysInit {

@@ -3,7 +3,6 @@
 // applies only to the keys that it declares, never to user-defined maps such as headers, JSON bodies or labels.
 
 import type { ZodType } from 'zod';
-import { REFERENCE } from '../../plan/template.ts';
 
 type Path = readonly PropertyKey[];
 
@@ -36,13 +35,6 @@ export const STANDARD_KEYS: ReadonlyMap<string, string> = new Map([
 const OLDER_KEYS: ReadonlyMap<string, string> = new Map([...STANDARD_KEYS].map(([older, standard]) => [standard, older]));
 
 export const standardKey = (key: string): string => STANDARD_KEYS.get(key) ?? key;
-
-/** Maps the standard name of a placeholder to its older name. */
-export const OLDER_PLACEHOLDERS: ReadonlyMap<string, string> = new Map([['endpoint.session', 'endpoint.life']]);
-
-/** Returns a template with the placeholder names that the plan uses. */
-export const withPlanPlaceholders = (text: string): string =>
-  text.replace(REFERENCE, (reference, _literal, name = '') => reference.replace(name, OLDER_PLACEHOLDERS.get(name) ?? name));
 
 /** Returns the example of a fault type with standard key names, for display. */
 export const withStandardKeys = (example: unknown): unknown =>

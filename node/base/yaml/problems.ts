@@ -2,8 +2,8 @@
 // format, and color only highlights the position and the hint. Problems are sorted by line, so that they can be fixed
 // from top to bottom.
 
-import { sanitizeLine } from '../sanitize-text.ts';
 import type { Problem } from '../errors.ts';
+import { sanitizeLine } from '../sanitize-text.ts';
 
 const RED = '\u001b[31m';
 const DIM = '\u001b[2m';

@@ -3,14 +3,7 @@
 
 import { Argument, Command } from 'commander';
 import { out } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
-import { incompletenessOf } from '../../results/compare/evaluate.ts';
-import type { ComparedRun } from '../../results/compare/runs.ts';
-import { runWithoutSecrets } from '../../results/compare/secrets.ts';
-import { seriesLabel } from '../../stats/series.ts';
-import { formatBytes, formatDuration } from '../../stats/units.ts';
-import { s3Options } from '../../app/options/artifact-store.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import {
   type BaselineStore,
   type BaselineStoreFlags,
@@ -20,10 +13,17 @@ import {
   withBaselineStore,
 } from '../../app/history/baseline-store.ts';
 import { baselineText, LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { incompletenessOf } from '../../results/compare/evaluate.ts';
+import type { ComparedRun } from '../../results/compare/runs.ts';
+import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { seriesLabel } from '../../stats/series.ts';
+import { formatBytes, formatDuration } from '../../stats/units.ts';
 
 interface Flags extends BaselineStoreFlags {
   readonly force?: boolean;

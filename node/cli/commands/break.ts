@@ -5,20 +5,20 @@
 
 import { Command } from 'commander';
 import { err, print } from '../../adapters/terminal.ts';
+import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
+import { buildBreakCommand, exampleText, makeCommandId } from '../../app/faults/fault-commands.ts';
+import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
+import { stateOfInjection } from '../../app/faults/injection-view.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { table } from '../../app/plan/plan-view.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import { isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { Injection } from '../../core/fault-injection.ts';
+import { isInjectionOpen, wasApplied } from '../../faults/scheduler/injections.ts';
 import type { BreakRequest } from '../../plan/fault-format.ts';
-import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
-import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
-import { buildBreakCommand, exampleText, makeCommandId } from '../../app/faults/fault-commands.ts';
-import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
-import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
-import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
-import { table } from '../../app/plan/plan-view.ts';
-import { stateOfInjection } from '../../app/faults/injection-view.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
 
 interface Flags extends Pick<BreakRequest, 'for' | 'where' | 'pick'> {
   readonly wait?: boolean;

@@ -7,14 +7,14 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Command } from 'commander';
-import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
 import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
+import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
 import { childEnvironment } from '../../adapters/environment.ts';
 import { out, print } from '../../adapters/terminal.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
-import { openExtras, withOption } from '../../app/options/extras.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { openExtras, withOption } from '../../app/options/extras.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
 
 interface Flags {
   readonly out: string;

@@ -4,27 +4,27 @@
 // (results/compare/evaluate.ts).
 
 import { Command } from 'commander';
-import { renderComparison } from '../../results/render/terminal/comparison.ts';
 import { columns, isTty, out, write } from '../../adapters/terminal.ts';
-import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
-import { suggestion } from '../../base/suggest.ts';
-import { junitComparison } from '../../results/outputs/junit.ts';
-import { markdownComparison } from '../../results/outputs/markdown.ts';
-import { openSummaryFile } from '../../results/outputs/summary-file.ts';
-import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
-import type { ComparedRun } from '../../results/compare/runs.ts';
-import { runWithoutSecrets } from '../../results/compare/secrets.ts';
-import { comparePage, type EvaluatedRun } from '../../results/render/html/compare-page.ts';
-import { s3Options } from '../../app/options/artifact-store.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { withBaselineStore } from '../../app/history/baseline-store.ts';
 import { LATEST_RUN, readBaseline, readRun } from '../../app/history/compared-run.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { allOf, evaluateRuns, readRegressionLimits } from '../../app/history/gate.ts';
 import { collect, type GateFlags, gateOptions, hasBudget } from '../../app/history/gate-flags.ts';
-import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { secretsOf } from '../../app/report/reproduction.ts';
 import { readStartRecord } from '../../app/report/start-record.ts';
+import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { EXIT, fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
+import type { BudgetVerdict } from '../../results/compare/evaluate.ts';
+import type { ComparedRun } from '../../results/compare/runs.ts';
+import { runWithoutSecrets } from '../../results/compare/secrets.ts';
+import { junitComparison } from '../../results/outputs/junit.ts';
+import { markdownComparison } from '../../results/outputs/markdown.ts';
+import { openSummaryFile } from '../../results/outputs/summary-file.ts';
+import { comparePage, type EvaluatedRun } from '../../results/render/html/compare-page.ts';
+import { renderComparison } from '../../results/render/terminal/comparison.ts';
 
 interface Flags extends GateFlags {
   readonly out: readonly string[];

@@ -4,9 +4,9 @@
 
 import { Argument, Command } from 'commander';
 import { write } from '../../adapters/terminal.ts';
-import { completionScripts, type Shell } from '../completion-scripts.ts';
 import { runCommand } from '../../app/finish.ts';
 import { commandTable } from '../command-table.ts';
+import { completionScripts, type Shell } from '../completion-scripts.ts';
 
 const INSTALL = `
 To install:

@@ -4,16 +4,16 @@
 
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { createCatapult } from '../../console/server/catapult.ts';
 import { listenToLines } from '../../adapters/line-input.ts';
 import { err, isTty, out } from '../../adapters/terminal.ts';
-import { ok, type Problem } from '../../base/errors.ts';
-import { tlsOf } from '../../app/options/console-listen.ts';
-import { type RunningConsole, startConsole } from '../../console/console-server.ts';
 import { type ControlTarget, findTarget, localTarget } from '../../app/control/control-client.ts';
-import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
 import { keyOption } from '../../app/control/send-command.ts';
+import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
+import { tlsOf } from '../../app/options/console-listen.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { ok, type Problem } from '../../base/errors.ts';
+import { type RunningConsole, startConsole } from '../../console/console-server.ts';
+import { createCatapult } from '../../console/server/catapult.ts';
 
 interface Flags {
   readonly listen: { readonly host: string; readonly port: number };

@@ -9,10 +9,10 @@ import { spawnSync } from 'node:child_process';
 import { Command, Option } from 'commander';
 import { childEnvironment, isCi } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
-import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from '../../app/options/artifact-store.ts';
-import { examineClouds, isBroken, minimumPermissionsText, showClouds } from '../../app/doctor/clouds.ts';
 import { type DoctorFinding, findExecutable, runDoctorChecks } from '../../app/doctor/checks.ts';
+import { examineClouds, isBroken, minimumPermissionsText, showClouds } from '../../app/doctor/clouds.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from '../../app/options/artifact-store.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 

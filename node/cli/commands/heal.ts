@@ -5,16 +5,16 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { err, print } from '../../adapters/terminal.ts';
-import type { Problem } from '../../base/errors.ts';
-import { isInjectionOpen } from '../../faults/scheduler/injections.ts';
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
-import { buildHealCommand, makeCommandId } from '../../app/faults/fault-commands.ts';
-import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
-import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
 import { keyOption, sendOperatorCommand } from '../../app/control/send-command.ts';
+import { buildHealCommand, makeCommandId } from '../../app/faults/fault-commands.ts';
+import { followInjections, runOption } from '../../app/faults/follow-injections.ts';
 import { healHost, journalFolder } from '../../app/faults/host-faults.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
+import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import type { Problem } from '../../base/errors.ts';
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
+import { isInjectionOpen } from '../../faults/scheduler/injections.ts';
 
 interface Flags {
   readonly here?: boolean;

@@ -9,49 +9,57 @@ import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
+import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { chooseRuntime } from '../../../bootstrap/bundle/runtime.ts';
 import { bundlePaths } from '../../../bootstrap/bundle/server.ts';
 import { validateParts } from '../../../bootstrap/fleet.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { INSTANCES_MAX, type InstanceRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
-import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { err } from '../../adapters/terminal.ts';
-import { ok, type Problem, type Result } from '../../base/errors.ts';
-import { shardForNodes } from '../../plan/shard-for-nodes.ts';
-import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
-import { builtProgram } from './bundle.ts';
-import { artifactArgs, openWorkingStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
-import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
-import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
-import { withConsoleDefault } from '../../app/options/console-flags.ts';
-import { missingRoles } from '../../app/launch/artifact-role.ts';
-import type { Extras } from '../../app/options/extras.ts';
+import { headersSet, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
+import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
 import { finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
-import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
 import { gateOptions } from '../../app/history/gate-flags.ts';
-import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
+import { runGateOf } from '../../app/history/run-gate.ts';
+import { missingRoles } from '../../app/launch/artifact-role.ts';
+import { type OpenClouds, openClouds } from '../../app/launch/clouds.ts';
 import { committeeRequests, joinCommittee, originsFor, seedAddressOf, uploadToCommittee } from '../../app/launch/committee.ts';
 import { confirmCost, costOfLaunch } from '../../app/launch/cost.ts';
 import { abandonLaunch, launchCommittee, runOnFleet } from '../../app/launch/fleet.ts';
 import { hostArgument, loopbackWarning } from '../../app/launch/host.ts';
-import { committeeOf, hasRemoteInstances, instanceCountOf, layoutLines, layoutOptions, loadOf, planLayout } from '../../app/launch/layout.ts';
-import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
-import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
-import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
 import { instanceOptions, selectInstances } from '../../app/launch/instance-mix.ts';
+import { handleLaunchInterrupts } from '../../app/launch/interrupts.ts';
+import {
+  committeeOf,
+  hasRemoteInstances,
+  instanceCountOf,
+  layoutLines,
+  layoutOptions,
+  loadOf,
+  planLayout,
+} from '../../app/launch/layout.ts';
+import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { BUNDLE_PORT, MESH_PORT, serveProgram } from '../../app/launch/ports.ts';
+import { fleetPartsOf, type LaunchRequestContext, LOOPBACK, NO_HOST, toCloudLaunchRequest } from '../../app/launch/requests.ts';
 import { createLaunchTeardown, terminateAndRethrow } from '../../app/launch/teardown.ts';
-import { openNodeConsole } from '../../console/node-console.ts';
+import type { ControlledRun, LaunchContext, LaunchFlags, RawLaunchFlags } from '../../app/launch/types.ts';
+import { artifactArgs, openWorkingStore, resolveArtifactFlags } from '../../app/options/artifact-store.ts';
+import { withConsoleDefault } from '../../app/options/console-flags.ts';
+import type { Extras } from '../../app/options/extras.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from '../../app/options/node-options.ts';
-import { makeRunId, makeSwarm } from '../../app/control/operator.ts';
-import { headersSet, openOutputs, outputArgs, sendsFromNodes } from '../../app/compose/outputs.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
-import { prepareRun } from '../../app/run/prepare-run.ts';
-import { programVersion } from '../../app/program-version.ts';
 import { addRunFlags, startWith } from '../../app/options/run-flags.ts';
-import { runGateOf } from '../../app/history/run-gate.ts';
-import { holdSignals, leaveEarly } from '../../app/signals.ts';
-import { startRunFolder } from '../../app/report/start-record.ts';
 import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
+import { programVersion } from '../../app/program-version.ts';
+import { startRunFolder } from '../../app/report/start-record.ts';
+import { composeSeed, type Seed, type SeedInit, saveTicket } from '../../app/run/compose-seed.ts';
+import { prepareRun } from '../../app/run/prepare-run.ts';
+import { holdSignals, leaveEarly } from '../../app/signals.ts';
+import { ok, type Problem, type Result } from '../../base/errors.ts';
+import { openNodeConsole } from '../../console/node-console.ts';
+import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { dropRunFolder, RUN_FILES } from '../../runtime/run-folder.ts';
+import { builtProgram } from './bundle.ts';
 
 /** `version` is that of the bundled program. This node is built from the same sources and reports the same version. */
 type Program = ProgramBundle & { readonly version: string };
@@ -174,8 +182,7 @@ const sharesPort = (requests: readonly InstanceRequest[], { metricsListen }: Lau
 
 /** Headers may hold secrets, which never go into user data. */
 function warnUnsentHeaders(): void {
-  for (const name of headersSet())
-    err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
+  for (const name of headersSet()) err(`${name} is not passed to cloud instances, so they send metrics without it (docs/outputs.md)`);
 }
 
 /** `isInterrupted` reports a signal since the run folder was created. Nothing has been provisioned at this point. */

@@ -4,13 +4,13 @@
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { isTty, out } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
-import type { LogTail, StatusView } from '../../runtime/control-handler.ts';
-import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import type { LogTail, StatusView } from '../../runtime/control-handler.ts';
+import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
 
 interface Flags {
   readonly follow?: boolean;

@@ -5,15 +5,15 @@
 import { writeFileSync } from 'node:fs';
 import { basename, extname } from 'node:path';
 import { Command, Option } from 'commander';
+import { err, out } from '../../adapters/terminal.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
+import { ok, type Result } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { foreignFileProblem, importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress } from '../../scenario/quick.ts';
 import { addressStarter, STARTER_TYPES, type StarterType, starterText } from '../../scenario/starter.ts';
-import { err, out } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
-import { ok, type Result } from '../../base/errors.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
-import { readImportSource, STANDARD_INPUT } from '../../app/plan/import-source.ts';
-import { PathArgument } from '../../app/options/path-argument.ts';
 
 interface Flags {
   readonly type?: StarterType;

@@ -5,24 +5,24 @@
 import { Command } from 'commander';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { columns, err, out, print } from '../../adapters/terminal.ts';
-import type { Problem } from '../../base/errors.ts';
-import { targetsOf } from '../../plan/allowed-targets.ts';
-import { makePlan } from '../../plan/plan.ts';
-import { openExtras, withOption } from '../../app/options/extras.ts';
-import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
-import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { finish, finishWithProblems, nameValue, runCommand, wholeNumber } from '../../app/finish.ts';
-import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
-import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
 import { costLines } from '../../app/launch/cost.ts';
-import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from '../../app/launch/layout.ts';
 import { formatOnFlags, type InstanceFlags, instanceOptions } from '../../app/launch/instance-mix.ts';
+import { committeeOf, type LayoutFlags, layoutLines, layoutOptions, unsizedText, unsizedTypes } from '../../app/launch/layout.ts';
+import { checkInstancePlatforms } from '../../app/launch/platform-check.ts';
+import { openExtras, withOption } from '../../app/options/extras.ts';
 import { lengthOption, nodesFor, rateOption, usersOption, viewersOption } from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import { connectionsPlanLines, planConnections } from '../../app/plan/connections-plan.ts';
+import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
+import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
 import { placeOnInstances, placeWithMinNodes } from '../../app/plan/placed-plan.ts';
 import { renderPlan } from '../../app/plan/plan-view.ts';
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
-import { scenarioArgument } from '../../app/options/scenario-argument.ts';
+import type { Problem } from '../../base/errors.ts';
+import { targetsOf } from '../../plan/allowed-targets.ts';
+import { makePlan } from '../../plan/plan.ts';
 
 interface Flags extends InstanceFlags, LayoutFlags {
   readonly nodes?: number;

@@ -3,16 +3,16 @@
 // for a week, and the others until newer ones exist.
 
 import { Command } from 'commander';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import type { PriceTable, RegionPrice } from '../../../bootstrap/prices/table.ts';
 import { formatAgeMonths, monthsSince } from '../../../bootstrap/prices.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
 import { err, out, print } from '../../adapters/terminal.ts';
-import { ok, type Problem, type Result } from '../../base/errors.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
-import { enableProviderProxies, openClouds } from '../../app/launch/clouds.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { enableProviderProxies, openClouds } from '../../app/launch/clouds.ts';
 import { cachePriceList, cacheSpotRows, currentPrices, readSpotRows, type SpotRow } from '../../app/launch/price-tables.ts';
+import { ok, type Problem, type Result } from '../../base/errors.ts';
 
 interface Flags {
   readonly refresh: readonly string[];

@@ -9,15 +9,15 @@ import { classifyRun } from '../../../bootstrap/orphaned-runs.ts';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { promptLine } from '../../adapters/keyboard.ts';
 import { out, print } from '../../adapters/terminal.ts';
-import { formatDuration } from '../../base/duration.ts';
-import type { Problem } from '../../base/errors.ts';
-import { openClouds, openJournals, sleep } from '../../app/launch/clouds.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
+import { openClouds, openJournals, sleep } from '../../app/launch/clouds.ts';
 import { formatFleetRegion, type OrphanCandidate, reapRun, scanForRuns, toOrphanCandidate } from '../../app/launch/orphaned-runs.ts';
-import { durationArgument } from '../../app/options/node-options.ts';
 import { endedEvent, formatReapEvent, problemEvent, type ReapEvent, scanEvents, skippedEvent } from '../../app/launch/reap-events.ts';
 import { watchRuns } from '../../app/launch/reap-watch.ts';
+import { durationArgument } from '../../app/options/node-options.ts';
 import { onSignals } from '../../app/signals.ts';
+import { formatDuration } from '../../base/duration.ts';
+import type { Problem } from '../../base/errors.ts';
 
 interface Flags {
   readonly on: readonly string[];

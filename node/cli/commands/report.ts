@@ -4,24 +4,14 @@
 
 import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
-import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
-import { type AnalyzedRun, analyzeRun } from '../../results/analysis/analyze.ts';
-import { watchRequests } from '../../results/analysis/change-requests.ts';
-import { describeDataProblems } from '../../results/analysis/missing.ts';
-import type { Analysis } from '../../results/schemas/analysis-types.ts';
-import type { Summary } from '../../results/schemas/summary-types.ts';
-import { timelineReport } from '../../results/summary/timeline-report.ts';
-import { formatCount } from '../../stats/units.ts';
-import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/statistics/checkpoint-file.ts';
-import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
-import { s3Options } from '../../app/options/artifact-store.ts';
 import { latestRun, localTarget } from '../../app/control/control-client.ts';
-import { type FetchedReport, readFetchedReport } from '../../app/report/coordinator-analysis.ts';
 import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
-import { wantsColor } from '../../app/run/live-dashboard.ts';
-import { type OpenFlags, openRun } from '../../app/report/open-run.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
+import { type FetchedReport, readFetchedReport } from '../../app/report/coordinator-analysis.ts';
+import { type OpenFlags, openRun } from '../../app/report/open-run.ts';
 import {
   type AnnotationFlag,
   annotationArgument,
@@ -31,10 +21,20 @@ import {
   writeDefaultPage,
   writeReportFile,
 } from '../../app/report/report-files.ts';
-import { type SummaryMode, showSummary, summaryModeOption } from '../../app/run-report.ts';
-import { type SourceFlags, sourceOptions } from '../../app/options/source-flags.ts';
 import { openSources, type Sources } from '../../app/report/sources.ts';
 import { isStoreAddress } from '../../app/report/stored-report.ts';
+import { wantsColor } from '../../app/run/live-dashboard.ts';
+import { type SummaryMode, showSummary, summaryModeOption } from '../../app/run-report.ts';
+import { WINDOWS_ABSENT_HINT } from '../../results/aggregate/absent-windows.ts';
+import { type AnalyzedRun, analyzeRun } from '../../results/analysis/analyze.ts';
+import { watchRequests } from '../../results/analysis/change-requests.ts';
+import { describeDataProblems } from '../../results/analysis/missing.ts';
+import type { Analysis } from '../../results/schemas/analysis-types.ts';
+import type { Summary } from '../../results/schemas/summary-types.ts';
+import { timelineReport } from '../../results/summary/timeline-report.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { CHECKPOINT_WINDOWS_MIN } from '../../runtime/statistics/checkpoint-file.ts';
+import { formatCount } from '../../stats/units.ts';
 
 interface Flags extends OpenFlags, SourceFlags {
   readonly out?: readonly ReportFile[];

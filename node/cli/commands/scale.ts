@@ -4,11 +4,11 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import { err } from '../../adapters/terminal.ts';
+import { keyOption, noCoordinatorProblem, runIdOf, sendOperatorCommandTo, unknownGroup } from '../../app/control/send-command.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
 import { fail, ok } from '../../base/errors.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
-import { keyOption, noCoordinatorProblem, runIdOf, sendOperatorCommandTo, unknownGroup } from '../../app/control/send-command.ts';
-import { PathArgument } from '../../app/options/path-argument.ts';
 
 type Amount = { readonly factor: number } | { readonly percent: number };
 

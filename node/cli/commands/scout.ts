@@ -6,21 +6,21 @@
 import { join } from 'node:path';
 import { Command } from 'commander';
 import { err } from '../../adapters/terminal.ts';
-import { formatDuration } from '../../base/duration.ts';
-import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
-import type { FaultOutcome } from '../../core/fault-injection.ts';
-import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 import { composeNode } from '../../app/compose/compose-node.ts';
-import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
-import { healHostLeftovers, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { readTicket, settingsOf, watchJoining } from '../../app/compose/joining.ts';
 import { forgetHeaders, type OutputFlags, openOutputs, outputOptions } from '../../app/compose/outputs.ts';
 import { ticketArgument } from '../../app/compose/parent-ticket.ts';
+import { healHostLeftovers, openHostFaultExecutor } from '../../app/faults/host-faults.ts';
 import { hostResultLines } from '../../app/faults/injection-view.ts';
-import { programVersion } from '../../app/program-version.ts';
 import { ownAddresses, readScoutHost, scoutHostLines } from '../../app/faults/scout-host.ts';
 import { restartWithLowMemory } from '../../app/faults/scout-low-memory.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
+import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
+import { formatDuration } from '../../base/duration.ts';
+import type { FaultOutcome } from '../../core/fault-injection.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { openHostMeters } from '../../faults/scout/meters/meters.ts';
 
 interface Flags extends OutputFlags {
   readonly allow?: string;

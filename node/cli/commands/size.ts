@@ -7,27 +7,34 @@ import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { err, out } from '../../adapters/terminal.ts';
-import { type ExitName, ok, type Problem } from '../../base/errors.ts';
-import { SHARDS_MAX } from '../../plan/plan.ts';
-import { sum } from '../../stats/numbers.ts';
-import { sizePage } from '../../results/render/html/size-page.ts';
-import { searchResultsOf, sizingExitOf } from '../../results/capacity/results.ts';
-import type { Sizing } from '../../results/capacity/types.ts';
-import { formatSearchLoad, formatSizing } from '../../results/capacity/format.ts';
-import { launch, command as launchVerb } from './launch.ts';
-import type { DriveRunOptions } from '../../app/run/drive-run.ts';
-import type { Extras } from '../../app/options/extras.ts';
+import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
+import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
+import { type JoinedFlags, runJoined } from '../../app/capacity/joined.ts';
+import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
 import { finishWithProblems, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
 import type { RawLaunchFlags as LaunchFlags } from '../../app/launch/types.ts';
-import { durationArgument, joinWithinOption, nodesFor, nodesOption, runFolderOption, workersOption } from '../../app/options/node-options.ts';
+import type { Extras } from '../../app/options/extras.ts';
+import {
+  durationArgument,
+  joinWithinOption,
+  nodesFor,
+  nodesOption,
+  runFolderOption,
+  workersOption,
+} from '../../app/options/node-options.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { runFlags, startWith } from '../../app/options/run-flags.ts';
 import { scenarioArgument } from '../../app/options/scenario-argument.ts';
-import { driveSearch, type SearchOutcome } from '../../app/capacity/drive.ts';
-import { type JoinedFlags, runJoined } from '../../app/capacity/joined.ts';
-import { generatorSize, instancesInRegions, scaledPlan } from '../../app/capacity/instances.ts';
-import { type PreparedSearch, prepareSearch, type SearchFlags } from '../../app/capacity/prepare.ts';
 import { coordinatorTimeoutOption } from '../../app/options/swarm-options.ts';
+import type { DriveRunOptions } from '../../app/run/drive-run.ts';
+import { type ExitName, ok, type Problem } from '../../base/errors.ts';
+import { SHARDS_MAX } from '../../plan/plan.ts';
+import { formatSearchLoad, formatSizing } from '../../results/capacity/format.ts';
+import { searchResultsOf, sizingExitOf } from '../../results/capacity/results.ts';
+import type { Sizing } from '../../results/capacity/types.ts';
+import { sizePage } from '../../results/render/html/size-page.ts';
+import { sum } from '../../stats/numbers.ts';
+import { launch, command as launchVerb } from './launch.ts';
 import { type RawRunFlags, runPrepared, command as runVerb } from './run.ts';
 
 type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;

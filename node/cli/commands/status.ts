@@ -4,23 +4,23 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { renderDashboard } from '../../results/render/terminal/live/dashboard.ts';
-import { statusNodeLines } from '../../app/control/status-nodes.ts';
-import { createStyle, type Style } from '../../results/render/terminal/style.ts';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { columns, isTty, out, write } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
+import { keyOption, sendOperatorCommandTo } from '../../app/control/send-command.ts';
+import { statusNodeLines } from '../../app/control/status-nodes.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import { startLiveDashboard, wantsColor } from '../../app/run/live-dashboard.ts';
+import { listenToRunKeys } from '../../app/run/run-keys.ts';
 import { ok, type Problem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { OperatorCommand } from '../../core/messages.ts';
+import { renderDashboard } from '../../results/render/terminal/live/dashboard.ts';
+import { createStyle, type Style } from '../../results/render/terminal/style.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { createRuntimeClock, wait } from '../../runtime/runtime-clock.ts';
-import { type ControlTarget, findTarget, queryNode } from '../../app/control/control-client.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
-import { keyOption, sendOperatorCommandTo } from '../../app/control/send-command.ts';
-import { startLiveDashboard, wantsColor } from '../../app/run/live-dashboard.ts';
-import { PathArgument } from '../../app/options/path-argument.ts';
-import { listenToRunKeys } from '../../app/run/run-keys.ts';
 
 interface Flags {
   readonly watch?: boolean;

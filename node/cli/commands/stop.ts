@@ -3,10 +3,10 @@
 
 import { Command } from 'commander';
 import { err } from '../../adapters/terminal.ts';
-import { ok } from '../../base/errors.ts';
-import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { keyOption, runIdOf, sendOperatorCommandTo, silenceText } from '../../app/control/send-command.ts';
+import { finishWithProblems, runCommand } from '../../app/finish.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
+import { ok } from '../../base/errors.ts';
 
 interface Flags {
   readonly now?: boolean;

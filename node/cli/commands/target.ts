@@ -3,10 +3,10 @@
 // service is a separate file in a build and is loaded only here.
 
 import { Command, Option } from 'commander';
-import { checkOptions, TARGET_FIELDS } from '../../target/options.ts';
 import { err, isTty, out } from '../../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from '../../app/finish.ts';
 import { aliased } from '../../app/options/flag-aliases.ts';
+import { checkOptions, TARGET_FIELDS } from '../../target/options.ts';
 
 const options = TARGET_FIELDS.map((field) => {
   const option = aliased(new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about));

@@ -3,20 +3,20 @@
 
 import { Command } from 'commander';
 import { out } from '../../adapters/terminal.ts';
-import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
+import { readHistory } from '../../app/history/run-history.ts';
+import { s3Options } from '../../app/options/artifact-store.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
+import type { OpenFlags } from '../../app/report/open-run.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { openSummaryFile } from '../../results/outputs/summary-file.ts';
 import { trendPage } from '../../results/render/html/trend-page.ts';
-import type { Tags } from '../../stats/stats-types.ts';
+import { planWarning } from '../../results/render/view/run-pairs.ts';
+import { trendHeadline, trendLines } from '../../results/trend/format.ts';
 import { type FoundRun, gateExit, trendOf } from '../../results/trend/trend.ts';
 import type { Trend } from '../../results/trend/types.ts';
-import { trendHeadline, trendLines } from '../../results/trend/format.ts';
-import { planWarning } from '../../results/render/view/run-pairs.ts';
-import { s3Options } from '../../app/options/artifact-store.ts';
-import { finish, finishWithProblems, nameValue, runCommand, wholeNumber, wholePercent } from '../../app/finish.ts';
-import type { OpenFlags } from '../../app/report/open-run.ts';
-import { PathArgument } from '../../app/options/path-argument.ts';
-import { readHistory } from '../../app/history/run-history.ts';
+import type { Tags } from '../../stats/stats-types.ts';
 
 interface Flags extends OpenFlags {
   readonly scenario?: string;

@@ -3,17 +3,17 @@
 // instead.
 
 import { Command } from 'commander';
-import { editorSchemaText } from '../../scenario/json-schema.ts';
 import { err, out, write } from '../../adapters/terminal.ts';
-import type { Problem } from '../../base/errors.ts';
-import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
-import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
 import { openExtras, withOption } from '../../app/options/extras.ts';
+import { PathArgument } from '../../app/options/path-argument.ts';
 import { planFaults, readHosts, scoutOption } from '../../app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../app/plan/fault-plan-view.ts';
-import { finish, finishWithProblems, nameValue, runCommand } from '../../app/finish.ts';
-import { PathArgument } from '../../app/options/path-argument.ts';
 import { readScenarioFile } from '../../app/plan/read-scenario.ts';
+import type { Problem } from '../../base/errors.ts';
+import { loadEndpointTypes } from '../../runtime/registry/endpoint-registry.ts';
+import { loadFaultTypes } from '../../runtime/registry/fault-registry.ts';
+import { editorSchemaText } from '../../scenario/json-schema.ts';
 
 interface Flags {
   readonly variable: Readonly<Record<string, string>>;

@@ -7,8 +7,8 @@ import { locationLatencySchema, thresholdResultSchema } from '../../results/sche
 import { noteFields } from '../../results/schemas/notes.ts';
 import { summarySchema } from '../../results/schemas/summary.ts';
 import { heatMapSchema, timelineReportSchema } from '../../results/schemas/timeline.ts';
-import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import type { LogTail } from '../../runtime/control-handler.ts';
+import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { faultRowSchema } from './faults.ts';
 
 export const nodeRowSchema = named(

@@ -5,11 +5,11 @@
 
 import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
-import { shellJoin } from '../../base/shell-quote.ts';
 import { openExtras } from '../../app/options/extras.ts';
 import { readScenario } from '../../app/plan/read-scenario.ts';
 import { argsBeyondForm, rerunArgs, type StartRecord } from '../../app/report/start-record.ts';
+import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
 import { makePlan } from '../../plan/plan.ts';
 import { writeTotal } from '../../scenario/total.ts';
 import { NODES_MAX } from '../limits.ts';
@@ -32,8 +32,8 @@ import { createNewFiles, type NewFiles } from './new-files.ts';
 import { buildPlanView } from './plan-view.ts';
 import { problemView } from './problem-view.ts';
 import { createRunList, type RunList } from './run-list.ts';
-import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
 import { createRunProcess } from './run-process.ts';
+import { createScenarioFolder, type ScenarioFolder } from './scenario-folder.ts';
 import { parseTotalLoadArgs, totalLoadArgs, totalOf } from './total.ts';
 
 const variableArgs = (variables: Readonly<Record<string, string>>): string[] =>

@@ -1,8 +1,8 @@
 // Computes each group's current scale factor and its last non-zero factor from the scale commands in the swarm's log,
 // so that all pages agree, also after a reload.
 
-import type { ScaleCommand } from '../../plan/plan-types.ts';
 import { scaleCommandsFor } from '../../plan/load-profile.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
 import type { GroupFactor } from '../protocol.ts';
 
 export function factorsOf(groups: readonly string[], scales: readonly ScaleCommand[]): GroupFactor[] {

@@ -2,18 +2,18 @@
 // launch as `plan --on` and `launch` compute them. Nothing here provisions instances. Credentials are checked at most
 // twice a minute.
 
+import { cloudFiles, loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import { checkCostLimit } from '../../../bootstrap/prices.ts';
 import { monotonicNowMs } from '../../adapters/clock.ts';
-import type { Problem } from '../../base/errors.ts';
 import { openClouds } from '../../app/launch/clouds.ts';
 import { costLines, costOfLaunch, type LaunchCost, type LaunchedPlan } from '../../app/launch/cost.ts';
-import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
-import { NO_HOST } from '../../app/launch/requests.ts';
 import { formatOnFlags, type InstanceFlags } from '../../app/launch/instance-mix.ts';
-import { type PlacedPlan, placeOnInstances } from '../../app/plan/placed-plan.ts';
+import { committeeOf, hasRemoteInstances, type LayoutFlags } from '../../app/launch/layout.ts';
 import { currentPrices } from '../../app/launch/price-tables.ts';
-import { cloudFiles, loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { NO_HOST } from '../../app/launch/requests.ts';
+import { type PlacedPlan, placeOnInstances } from '../../app/plan/placed-plan.ts';
+import type { Problem } from '../../base/errors.ts';
 import type { CloudRow, CostView, InstancesPlan, InstancesRequest, ProviderCost } from '../protocol.ts';
 import { problemView } from './problem-view.ts';
 

@@ -5,8 +5,8 @@
 // second.
 
 import type { Result } from '../../base/errors.ts';
-import type { LiveTimeline, RunReport, TimelineResponse } from '../../runtime/statistics/collector.ts';
 import type { LogTail, StatusView } from '../../runtime/control-handler.ts';
+import type { LiveTimeline, RunReport, TimelineResponse } from '../../runtime/statistics/collector.ts';
 import type { LiveMessage, StartedProcessView } from '../protocol.ts';
 import { type Broadcaster, createBroadcaster } from './broadcaster.ts';
 import type { Watcher } from './event-feed.ts';

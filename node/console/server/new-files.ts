@@ -5,14 +5,14 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative } from 'node:path';
 import { parse } from 'yaml';
+import { tablesIn } from '../../app/plan/import-source.ts';
+import { readScenario } from '../../app/plan/read-scenario.ts';
 import { decodeText } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
-import { tablesIn } from '../../app/plan/import-source.ts';
-import { readScenario } from '../../app/plan/read-scenario.ts';
+import { readTable } from '../../scenario/data/read-table.ts';
 import { importScenario } from '../../scenario/import/import-scenario.ts';
 import { isAddress, quickScenario } from '../../scenario/quick.ts';
-import { readTable } from '../../scenario/data/read-table.ts';
 import { writeTotal } from '../../scenario/total.ts';
 import type { AddedFilesView, FileRequest, NewScenarioRequest } from '../protocol.ts';
 import { SCENARIO_LENGTH_MAX } from '../schemas/folder.ts';

@@ -4,12 +4,7 @@
 
 import { z } from 'zod';
 import { responseSchemas } from '../../results/schemas/builders.ts';
-import {
-  allowAdditionalProperties,
-  compactNullables,
-  type Json,
-  removeSafeIntegerLimits,
-} from '../../results/schemas/json-schema.ts';
+import { allowAdditionalProperties, compactNullables, type Json, removeSafeIntegerLimits } from '../../results/schemas/json-schema.ts';
 import { CONSOLE_PROTOCOL } from '../protocol.ts';
 import { liveMessageSchema } from '../schemas/live.ts';
 import { apiErrorSchema, ERROR_STATUSES, type ErrorStatus } from '../schemas/problems.ts';

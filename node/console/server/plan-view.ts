@@ -5,11 +5,11 @@ import { nodesFor } from '../../app/options/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../app/plan/placed-plan.ts';
 import { targetsOf } from '../../plan/allowed-targets.ts';
 import { scheduledFaultText, whereText } from '../../plan/fault-format.ts';
+import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
 import { makePlan } from '../../plan/plan.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { curveEndMs, curvePeak as levelOf } from '../../plan/load-profile.ts';
 import type { InstancesRequest, PlanView } from '../protocol.ts';
 import { type InstancePlan, planOnInstances } from './launches.ts';
 

@@ -2,8 +2,8 @@
 
 import type { FastifyReply } from 'fastify';
 import { z } from 'zod';
-import { fail, ok, type Result } from '../../base/errors.ts';
 import { reportHtmlOf } from '../../app/report/report-html.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
 import { named } from '../../results/schemas/builders.ts';
 import { runIdParamsSchema } from '../schemas/folder.ts';
 import { withCatapult } from './folder-routes.ts';

@@ -5,13 +5,13 @@
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
 import type { Problem, Result } from '../../base/errors.ts';
-import type { Infer } from '../../results/schemas/builders.ts';
 import { findingsOf } from '../../base/yaml/schema-problems.ts';
+import type { Infer } from '../../results/schemas/builders.ts';
 import type { ActionResponse, CommandRequest, SessionView } from '../protocol.ts';
 import type { ErrorStatus } from '../schemas/problems.ts';
 import type { Catapult } from './catapult.ts';
-import type { FeedSource } from './live-feed.ts';
 import { BAD_REQUEST, sendApiError } from './error-response.ts';
+import type { FeedSource } from './live-feed.ts';
 import type { ConsoleRole, ConsoleSessions } from './sessions.ts';
 import type { Guards, Visitor } from './visitor.ts';
 

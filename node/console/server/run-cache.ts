@@ -1,8 +1,8 @@
 // Caches the latest state, the full timeline and the report of the watched run, so that a page gets them immediately
 // when it opens, even after the swarm has exited. It holds one run at a time.
 
-import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import type { StatusView } from '../../runtime/control-handler.ts';
+import type { LiveTimeline, RunReport } from '../../runtime/statistics/collector.ts';
 import { coversWholeSwarm, isMoreComplete } from '../completeness.ts';
 import type { LiveMessage, LiveState, UnreachableMessage } from '../protocol.ts';
 import { mergeTimeline } from './merge-timeline.ts';

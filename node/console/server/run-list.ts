@@ -3,15 +3,15 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { RUNS_FOLDER } from '../../app/control/control-client.ts';
 import { NOT_EVALUATED_MESSAGE } from '../../app/report/rebuild-report.ts';
 import { reportOf, timelineOf } from '../../app/report/run-results.ts';
 import { readStartRecord, type StartRecord } from '../../app/report/start-record.ts';
 import { isRunning, lostRunFolder, storedReportFolder } from '../../app/report/stored-run.ts';
+import { EXIT, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import { RUN_FILES, startOfFolder } from '../../runtime/run-folder.ts';
+import type { LiveTimeline } from '../../runtime/statistics/collector.ts';
 import type { RunRow } from '../protocol.ts';
 
 const RUNS_MAX = 200;

@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment } from '../../adapters/environment.ts';
-import { EXIT } from '../../base/errors.ts';
-import { shellJoin } from '../../base/shell-quote.ts';
 import { latestRun } from '../../app/control/control-client.ts';
 import { entryPaths } from '../../app/entry-paths.ts';
 import { readStartRecord, rerunArgs } from '../../app/report/start-record.ts';
 import { hasRun, isRunning as isAnswering } from '../../app/report/stored-run.ts';
+import { EXIT } from '../../base/errors.ts';
+import { shellJoin } from '../../base/shell-quote.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import type { StartedProcessView, WatchRequest } from '../protocol.ts';
 

@@ -4,6 +4,9 @@
 // views of the input.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
+import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
+import { decodeCbor } from '../../base/binary/fast-cbor.ts';
+import { bytesOf, fields, integerOf, listOf, oneOf, recordOf, type Shape, textOf } from '../../base/binary/shape-check.ts';
 import {
   type AckMessage,
   DELIVERY_LIMITS,
@@ -16,11 +19,8 @@ import {
   type WindowRange,
   type WindowsMessage,
 } from '../delivery/messages.ts';
-import { decodeCbor } from '../../base/binary/fast-cbor.ts';
 import { ENTRUSTED_PROOF_BYTES } from './delivery-proofs.ts';
-import { SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
 import { countShape, nodeShape } from './entry-validators.ts';
-import { bytesOf, fields, integerOf, listOf, oneOf, recordOf, type Shape, textOf } from '../../base/binary/shape-check.ts';
 
 const TYPES = ['windows', 'ack', 'progress', 'batches'] as const;
 /** Type, first-offer flag, serial and last number. */

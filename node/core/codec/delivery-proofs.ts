@@ -5,9 +5,9 @@
 //   and reveals one link with each window. A voter therefore verifies one signature for CHAIN_LENGTH windows.
 
 import { createHash, createHmac, hash, type KeyObject, sign } from 'node:crypto';
-import type { NodeId, WindowFrame } from '../messages.ts';
-import { type DeliveryProofs, type NodeWindow, type ProofKind, voterOf, type WindowBatch } from '../delivery/messages.ts';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOfNode, SIGNATURE_BYTES } from '../../base/binary/ed25519.ts';
+import { type DeliveryProofs, type NodeWindow, type ProofKind, voterOf, type WindowBatch } from '../delivery/messages.ts';
+import type { NodeId, WindowFrame } from '../messages.ts';
 
 /** Verifying a token without a cached predecessor takes up to this many hashes, which costs about as much as its signature. */
 const CHAIN_LENGTH = 64;

@@ -2,22 +2,6 @@
 // meanings. The limits here only guard against excessive memory use and malformed data; the core decides whether an
 // entry is valid in the log.
 
-import { EXIT } from '../../base/errors.ts';
-import { CORE_LIMITS } from '../config.ts';
-import {
-  type Capabilities,
-  type Claim,
-  type DecisionRef,
-  ENTRY_KINDS,
-  type EndReason,
-  type EntryBodies,
-  type EntryKind,
-  type Manifest,
-  PHASES,
-  type SignedCommand,
-} from '../messages.ts';
-import type { ScaleCommand } from '../../plan/plan-types.ts';
-import type { WireHello, WireMember } from './node-role.ts';
 import {
   bytesOf,
   dataOf,
@@ -34,6 +18,22 @@ import {
   type Shape,
   textOf,
 } from '../../base/binary/shape-check.ts';
+import { EXIT } from '../../base/errors.ts';
+import type { ScaleCommand } from '../../plan/plan-types.ts';
+import { CORE_LIMITS } from '../config.ts';
+import {
+  type Capabilities,
+  type Claim,
+  type DecisionRef,
+  ENTRY_KINDS,
+  type EndReason,
+  type EntryBodies,
+  type EntryKind,
+  type Manifest,
+  PHASES,
+  type SignedCommand,
+} from '../messages.ts';
+import type { WireHello, WireMember } from './node-role.ts';
 
 /**
  * Counters that the core increments. Limited to half of the safe integer range, so that no peer can push one to where

@@ -4,11 +4,11 @@
 // cannot block anti-entropy between two honest nodes.
 
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
+import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { type Entry, type Gossip, type Message, WIRE_VERSION } from '../messages.ts';
 import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
 import { countShape, decisionShape } from './entry-validators.ts';
-import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from '../../base/binary/shape-check.ts';
 
 /** A decoded message and the number of entries rejected. Signatures are not yet verified. */
 export interface DecodedMessage<T> {

@@ -4,14 +4,14 @@
 // aggregating a whole group gives the same statistics as aggregating its raw windows, so a group counts completely or
 // not at all.
 
-import type { NodeId, WindowFrame } from '../messages.ts';
 import { createHistogram, encodeHistogram, extremesOf, type Histogram, mergeEncoded, releaseHistogram } from '../../stats/histogram.ts';
 import { isAdditive, isMerged, mergeMarker } from '../../stats/merged-rows.ts';
-import { isPairSeries, type PairSummary, rankPairSeries, seriesOfPair } from '../../stats/worst-pairs.ts';
 import { memoizeKeys, seriesKey } from '../../stats/series.ts';
 import { isQuietMeetingRow, mergeQuietMeetingRows } from '../../stats/session-rows.ts';
 import type { Series, SeriesData, Tags, Window } from '../../stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../stats/window-codec.ts';
+import { isPairSeries, type PairSummary, rankPairSeries, seriesOfPair } from '../../stats/worst-pairs.ts';
+import type { NodeId, WindowFrame } from '../messages.ts';
 
 export interface NodeWindow {
   readonly node: NodeId;

@@ -2,10 +2,10 @@
 // truncated or damaged within a group. A partial group must not count, because its sums would be missing or belong to
 // other windows.
 
-import type { NodeWindow } from './merge-windows.ts';
 import { groupPositionOf } from '../../stats/merged-rows.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import { decodeWindow } from '../../stats/window-codec.ts';
+import type { NodeWindow } from './merge-windows.ts';
 
 export interface DecodedWindow extends NodeWindow {
   readonly window: Window;

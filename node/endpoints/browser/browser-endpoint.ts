@@ -2,15 +2,15 @@
 // performs the steps, and stays on the page until it is asked to leave. An unresponsive Chromium cannot delay leaving.
 
 import type { BrowserContext, Page } from 'playwright-core';
+import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { Trace } from '../../base/trace.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
-import type { Endpoint, EndpointContext, GroupContext } from '../../api/endpoint.ts';
-import { type Chromium, NO_BYPASS } from './chromium.ts';
 import { type AllowlistProxy, startAllowlistProxy } from './allowlist-proxy.ts';
+import { type Chromium, NO_BYPASS } from './chromium.ts';
 import { pageScript } from './in-page.ts';
 import type { BrowserOptions } from './options.ts';
-import { type BrowserStep, flushPage } from './steps.ts';
 import { firstLineOf, PageObserver } from './page-observer.ts';
+import { type BrowserStep, flushPage } from './steps.ts';
 
 /** Time allowed for the last statistics and the page's own teardown. It is limited to half of the grace period. */
 const TEARDOWN_MS_MAX = 3_000;

@@ -7,8 +7,8 @@ import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { Browser, BrowserType, ConnectOverCDPTransport } from 'playwright-core';
-import { type Program, startProgram } from '../../base/programs/program.ts';
 import type { GroupContext } from '../../api/endpoint.ts';
+import { type Program, startProgram } from '../../base/programs/program.ts';
 import { startAllowlistProxy } from './allowlist-proxy.ts';
 import type { BrowserOptions } from './options.ts';
 

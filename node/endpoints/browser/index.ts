@@ -2,15 +2,15 @@
 // participants. This file holds the validation and the state that all sessions of a worker share. The scenario options
 // are in options.ts, and one session is in browser-endpoint.ts.
 
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import { BrowserEndpoint } from './browser-endpoint.ts';
 import { chromiumCandidates, INSTALL_HINT, prepareChromium } from './chromium.ts';
 import { browserMetrics } from './metrics.ts';
 import { type BrowserOptions, optionsSchema } from './options.ts';
 import { isWebUrl, loadSteps, stepNames } from './steps.ts';
-import { BrowserEndpoint } from './browser-endpoint.ts';
 
 function urlsOf({ url, steps }: BrowserOptions): { key: string; url: string }[] {
   return [

@@ -1,8 +1,8 @@
 // Metrics of the `browser` endpoint type. Peer connections are recorded in the same WebRTC metrics as those of
 // protocol-level participants.
 
-import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
 
 export const browserMetrics: readonly MetricDeclaration[] = [
   {

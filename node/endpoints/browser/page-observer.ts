@@ -3,12 +3,12 @@
 // never counts against the target.
 
 import type { Request, Response } from 'playwright-core';
+import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import { unreachable } from '../../base/assert.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { hostPortOf } from '../../base/host-port.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
-import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
 import type { AllowlistProxyInit } from './allowlist-proxy.ts';
 import { pageMessageSchema } from './messages.ts';
 import { PeerMeter } from './peer-meter.ts';

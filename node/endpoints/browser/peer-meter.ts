@@ -2,9 +2,9 @@
 // as for protocol-level participants.
 
 import { mosOf } from '../../protocols/media/emodel.ts';
-import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import type { PairQuality } from '../../protocols/webrtc/types.ts';
 import { videoScore } from '../../protocols/webrtc/video-score.ts';
+import type { Recorder, Tags } from '../../stats/stats-types.ts';
 import type { PageStreamStats, StatsMessage } from './messages.ts';
 
 /** A shorter interval has too few packets and frames for a quality score. */

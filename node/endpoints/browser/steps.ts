@@ -3,9 +3,9 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Page } from 'playwright-core';
-import { urlEscape } from '../../plan/template-filters.ts';
-import { compileTemplate, missingNames, type Template } from '../../plan/template.ts';
 import type { EndpointContext } from '../../api/endpoint.ts';
+import { compileTemplate, missingNames, type Template } from '../../plan/template.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
 import type { BrowserOptions, BrowserStepOptions } from './options.ts';
 
 /** The argument of a step, and of a user's script. */

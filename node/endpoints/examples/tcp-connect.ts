@@ -4,9 +4,9 @@
 
 import { connect } from 'node:net';
 import { z } from 'zod';
+import type { EndpointContext, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import { networkCause } from '../../base/network-cause.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
-import type { EndpointContext, EndpointType, GroupContext } from '../../api/endpoint.ts';
 
 const optionsSchema = z.strictObject({
   target: z.string().regex(/^[\w.-]+:\d+$/, 'expected host:port'),

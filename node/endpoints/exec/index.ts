@@ -2,12 +2,12 @@
 // stdio. The messages are defined in protocol.ts. process-pool.ts assigns endpoints to processes, and program.ts
 // manages one process.
 
+import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
-import { createExecProcessPool, type ExecProcessPool } from './process-pool.ts';
 import { type ExecOptions, optionsSchema } from './options.ts';
+import { createExecProcessPool, type ExecProcessPool } from './process-pool.ts';
 
 /** Fraction of the grace period that the program may use before it is killed. */
 const GRACE_FRACTION = 0.9;

@@ -3,9 +3,9 @@
 // processes.
 
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
-import type { FromProgram } from './protocol.ts';
 import type { ExecOptions } from './options.ts';
 import { type ExecProcess, execLogPath, startExecProcess } from './program.ts';
+import type { FromProgram } from './protocol.ts';
 import { createSampleSink, type SampleSink } from './samples.ts';
 
 /** The slot of one endpoint in a process. */

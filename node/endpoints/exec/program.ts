@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Clock } from '../../base/clock.ts';
-import type { Trace } from '../../base/trace.ts';
 import { type ProgramEnd, startProgram as startProcess } from '../../base/programs/program.ts';
-import { type FromProgram, parseProgramLine, type ToProgram } from './protocol.ts';
+import type { Trace } from '../../base/trace.ts';
 import { createLineSplitter } from './line-splitter.ts';
 import type { ExecOptions } from './options.ts';
+import { type FromProgram, parseProgramLine, type ToProgram } from './protocol.ts';
 
 export interface ExecProcess {
   readonly send: (message: ToProgram) => void;

@@ -3,8 +3,8 @@
 // subtracted when it exits.
 
 import type { MetricKind, Recorder } from '../../stats/stats-types.ts';
-import type { ExecSample } from './protocol.ts';
 import type { ExecOptions } from './options.ts';
+import type { ExecSample } from './protocol.ts';
 
 export interface SampleSink {
   /** Returns null if the sample was recorded, otherwise a description of the error. */

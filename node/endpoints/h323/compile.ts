@@ -1,12 +1,12 @@
 // Compiles H.323 options once per group: server addresses, alias templates, the streams of a media profile, and the
 // H.323-specific steps.
 
+import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { CallStreamOptions } from '../../protocols/calls/media-options.ts';
 import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
 import type { StreamOptions } from '../../protocols/media/stream-options.ts';
-import { compileTemplate, type Template } from '../../plan/template.ts';
-import { CALL_PORT, type H323HostPort, parseH323HostPort, RAS_PORT } from './dial-string.ts';
 import type { H323CallAdapter } from './call-adapter.ts';
+import { CALL_PORT, type H323HostPort, parseH323HostPort, RAS_PORT } from './dial-string.ts';
 import { type H323Options, type H323Step, h323VideoSchema } from './options.ts';
 
 /** Parses the server and gatekeeper addresses. Each is null if invalid, and the gatekeeper also if the endpoints do not register. */

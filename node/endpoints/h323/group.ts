@@ -1,6 +1,7 @@
 // Resources shared by a group's H.323 participants in one worker: the H.323 stack, the packet engine with the group's
 // media, and the server and gatekeeper addresses. They are created before the run and closed after it.
 
+import type { EndpointFactory, GroupContext } from '../../api/endpoint.ts';
 import { hostOf, uriHost } from '../../base/host-port.ts';
 import { prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
 import { createCallSeries, createRequestSeries, recordStackCount } from '../../protocols/calls/metrics.ts';
@@ -8,7 +9,6 @@ import { CallParticipant } from '../../protocols/calls/participant.ts';
 import { addressText } from '../../protocols/h323/addresses.ts';
 import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Address, H323Timers } from '../../protocols/h323/types.ts';
-import type { EndpointFactory, GroupContext } from '../../api/endpoint.ts';
 import { createOffers } from './channels.ts';
 import { compileH323, h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import type { H323HostPort } from './dial-string.ts';

@@ -2,15 +2,15 @@
 // and content. options.ts has the schema, room-system.ts a participant's signaling, call-adapter.ts one call, and
 // channels.ts its media. The H.323 stack is loaded only by workers that run such a group.
 
+import type { EndpointType, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
+import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
 import { callMetrics, registerMetrics, requestMetrics } from '../../protocols/calls/metrics.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
 import { streamBitsPerSecond } from '../../protocols/media/stream-scripts.ts';
-import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
-import type { EndpointType, ValidationEnvironment } from '../../api/endpoint.ts';
 import { h323StreamsOf, parseServerAddresses, portModeOf } from './compile.ts';
 import { aliasOf, parseCallee } from './dial-string.ts';
 import { type H323Options, optionsSchema } from './options.ts';

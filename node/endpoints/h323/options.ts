@@ -3,10 +3,10 @@
 // common to all calling types.
 
 import { z } from 'zod';
+import { durationSchema, thinkSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
 import { audioSchemaOf, bitrateSchema, videoKeys } from '../../protocols/media/stream-options.ts';
-import { durationSchema, thinkSchema } from '../../plan/option-schemas.ts';
 
 const contentStep = z.strictObject({ content: thinkSchema.describe('Present content (H.239) for this long while talking.') });
 const roundTripStep = z.strictObject({

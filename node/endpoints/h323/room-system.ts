@@ -1,11 +1,13 @@
 // A participant's H.323 room system. It owns the terminal with its aliases, the gatekeeper registration and the local
 // media ports, and it places and accepts calls for `CallParticipant`.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
+import type { Template } from '../../plan/template.ts';
+import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
 import { CallStreams } from '../../protocols/calls/streams.ts';
-import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import type {
   H323Address,
@@ -16,11 +18,9 @@ import type {
   H323Stack,
   H323Terminal,
 } from '../../protocols/h323/types.ts';
-import type { Template } from '../../plan/template.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
+import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import type { CompiledH323 } from './compile.ts';
 import { aliasOf, type H323HostPort, parseCallee } from './dial-string.ts';
-import { H323CallAdapter, type H323CallGroup, IncomingH323CallAdapter, recordResponse, toCallFailure } from './call-adapter.ts';
 import { IDENTIFIER_LENGTH_MAX } from './options.ts';
 
 const PORT_MAX = 65_535;

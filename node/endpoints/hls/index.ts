@@ -3,18 +3,18 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
 import { HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
-import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { HttpSession } from '../../protocols/http/http-session.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
-import { withoutThinkTimes } from '../../plan/short-waits.ts';
-import type { Endpoint, EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
+import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { type HlsOptions, optionsSchema } from './options.ts';
 
 /** Millicores per viewer of a 1 Mbit/s stream with 2 s segments, measured with tools/bench/web/hls-density.ts. */

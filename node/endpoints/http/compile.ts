@@ -2,10 +2,10 @@
 // lists. Each request inherits the group's headers, timeout and expected statuses unless it sets its own, and is bound
 // to its metric series.
 
-import type { FileReader } from '../../protocols/http/request-body.ts';
-import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
-import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
+import { absoluteUrl, compileRequest, type RequestDefaults, requestNameOf } from '../../protocols/http/compile-request.ts';
+import type { FileReader } from '../../protocols/http/request-body.ts';
+import type { RequestStep } from '../../protocols/http/request-steps.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
 import { createRequestMetrics } from './metrics.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';

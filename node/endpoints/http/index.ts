@@ -4,15 +4,20 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { getAtJsonPath, parseJsonPath } from '../../base/json-path.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles, type ScenarioFileAccess } from '../../protocols/http/transport/connection-settings.ts';
-import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
-import { splitUrl } from '../../protocols/http/url.ts';
 import { BODY_KEYS } from '../../plan/http-call-schema.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
-import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import {
+  connectionSettingsProblems,
+  loadConnectionSettings,
+  missingFiles,
+  type ScenarioFileAccess,
+} from '../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
+import { splitUrl } from '../../protocols/http/url.ts';
 import { compileJourney, requestNames, requestsOf } from './compile.ts';
 import { JourneyEndpoint, type JourneyGroup } from './journey.ts';
 import { createSocketMetrics, httpMetrics } from './metrics.ts';

@@ -3,14 +3,14 @@
 // schedule. Latency is measured from that time, which avoids coordinated omission. This is a class so that the
 // thousands of endpoints in a worker share their methods.
 
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import { HttpSession } from '../../protocols/http/http-session.ts';
+import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
-import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { CompiledJourney } from './compile.ts';
 import type { HttpOptions } from './options.ts';
 import { JourneyCursor, type JourneyInstruction } from './program.ts';

@@ -1,8 +1,8 @@
 // Adapts a journey for `run --once`: one iteration without think times, and one attempt to log in.
 
+import type { OncePlan } from '../../api/endpoint.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { shortWait, withoutThinkTimes } from '../../plan/short-waits.ts';
-import type { OncePlan } from '../../api/endpoint.ts';
 import type { HttpOptions, JourneyStepOptions } from './options.ts';
 
 /** Ends an `until` loop that has no `repeat` and whose condition never holds. */

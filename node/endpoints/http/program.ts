@@ -2,9 +2,9 @@
 // simple loop however deeply the steps are nested. The module is pure: the caller supplies the values and the random
 // numbers.
 
-import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
+import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import { compileCondition, type JourneyCondition } from './condition.ts';
 import type { JourneyStepOptions } from './options.ts';
 

@@ -5,11 +5,13 @@ import { lookup as resolve } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
+import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { createRng } from '../../base/rng.ts';
+import { compileTemplate } from '../../plan/template.ts';
 import type { MediaPort } from '../../protocols/media/engine/engine-types.ts';
-import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
 import { acquireEngine } from '../../protocols/media/engine/shared-engine.ts';
+import { createMediaSeries, mediaMetrics } from '../../protocols/media/metrics.ts';
 import {
   checkStreamFiles,
   codecsOf,
@@ -18,8 +20,6 @@ import {
   streamBitsPerSecond,
   streamPacketsPerSecond,
 } from '../../protocols/media/stream-scripts.ts';
-import { compileTemplate } from '../../plan/template.ts';
-import type { EndpointFactory, EndpointType, GroupContext } from '../../api/endpoint.ts';
 import { optionsSchema, type RtpOptions, type RtpStreamOptions } from './options.ts';
 import { type CompiledStream, type RtpGroup, RtpParticipant } from './participant.ts';
 

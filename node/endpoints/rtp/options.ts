@@ -2,8 +2,8 @@
 // meeting. It suits media servers that are configured through an API, and network tests with RTP alone.
 
 import { z } from 'zod';
-import { audioSchema, videoSchema } from '../../protocols/media/stream-options.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import { audioSchema, videoSchema } from '../../protocols/media/stream-options.ts';
 
 const keySchema = z.string().regex(/^(\$\{[^{}]+\}|[A-Za-z0-9+/]{40})$/, 'expected 30 bytes as base64 (40 characters), or ${...}');
 

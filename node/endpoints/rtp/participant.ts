@@ -1,13 +1,13 @@
 // Runs the session of an `rtp` endpoint. It opens the streams at its scheduled start, checks that packets keep
 // arriving, and closes the streams when it leaves.
 
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { networkCause } from '../../base/network-cause.ts';
+import type { Template } from '../../plan/template.ts';
 import { describeSilence } from '../../protocols/calls/error-reporting.ts';
 import type { MediaEngine, MediaPort, MediaSeries, MediaStream, RemoteMedia, SrtpKey } from '../../protocols/media/engine/engine-types.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../protocols/media/packet-script.ts';
-import type { Template } from '../../plan/template.ts';
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { RtpOptions } from './options.ts';
 
 export interface CompiledStream {

@@ -2,11 +2,16 @@
 // re-INVITE, a DTMF digit is an INFO, and offers and answers go through the call's `SdpMedia`.
 
 import type { Call, CallListener, IncomingCall } from '../../protocols/calls/types.ts';
-import type { SipIncomingCall as IncomingSipCall, SipCall, SipCallEvent, SipEventListener as SipCallListener } from '../../protocols/sip/types.ts';
+import type {
+  SipIncomingCall as IncomingSipCall,
+  SipCall,
+  SipCallEvent,
+  SipEventListener as SipCallListener,
+} from '../../protocols/sip/types.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipSeries } from './metrics.ts';
-import type { SdpMedia } from './sdp-media.ts';
 import { hostNameIn, withAddress } from './sdp-hostnames.ts';
+import type { SdpMedia } from './sdp-media.ts';
 
 export class SipCallAdapter implements Call {
   readonly direction: 'out' | 'in';

@@ -1,10 +1,10 @@
 // Compiles SIP options once per group: the server address, templates for URIs and headers, and the SIP-specific steps.
 
 import { uriHost } from '../../base/host-port.ts';
-import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
 import { compileTemplate, joinTemplates, type Template, type TemplateEscape } from '../../plan/template.ts';
-import type { SipTransportName } from '../../protocols/sip/types.ts';
+import { type CallBehavior, compileCalls, type ProtocolStep } from '../../protocols/calls/options.ts';
 import { toUserPart } from '../../protocols/sip/codec/uri.ts';
+import type { SipTransportName } from '../../protocols/sip/types.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
 import type { SipOptions, SipStep } from './options.ts';
 

@@ -2,15 +2,15 @@
 // the group's media, and the templates. They are created before the run and closed after it.
 
 import { isIP } from 'node:net';
+import type { GroupContext } from '../../api/endpoint.ts';
 import { uriHost } from '../../base/host-port.ts';
 import type { CallGroup } from '../../protocols/calls/conversation.ts';
 import { type MediaGroup, prepareMedia, resolveHost } from '../../protocols/calls/media-group.ts';
 import { recordStackCount } from '../../protocols/calls/metrics.ts';
 import { createSipStack } from '../../protocols/sip/stack.ts';
 import type { SipStack } from '../../protocols/sip/types.ts';
-import type { GroupContext } from '../../api/endpoint.ts';
-import { type CompiledSip, compileSip } from './compile.ts';
 import type { SipCallAdapter } from './call-adapter.ts';
+import { type CompiledSip, compileSip } from './compile.ts';
 import { createSipSeries, type SipSeries } from './metrics.ts';
 import type { SipOptions } from './options.ts';
 

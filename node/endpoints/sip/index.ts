@@ -2,13 +2,13 @@
 // options.ts has the schema, phone.ts a participant's signaling, call-adapter.ts one call, and sdp-media.ts its SDP
 // negotiation.
 
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { uriHost } from '../../base/host-port.ts';
 import { callMillicores, callUplinkBps, checkCallMedia } from '../../protocols/calls/media-options.ts';
 import { callOnce } from '../../protocols/calls/once.ts';
 import { CallParticipant } from '../../protocols/calls/participant.ts';
 import { mediaMetrics } from '../../protocols/media/metrics.ts';
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { parseServer } from './compile.ts';
 import { prepareSipGroup } from './group.ts';
 import { sipSignalingMetrics } from './metrics.ts';

@@ -2,9 +2,9 @@
 // and most of `media:` are common to all calling types.
 
 import { z } from 'zod';
+import { durationSchema, headersSchema } from '../../plan/option-schemas.ts';
 import { callMediaOptions } from '../../protocols/calls/media-options.ts';
 import { callOptions, DEFAULT_CALL_STEPS, stepsSchema } from '../../protocols/calls/options.ts';
-import { durationSchema, headersSchema } from '../../plan/option-schemas.ts';
 
 const infoStep = z.strictObject({ info: z.strictObject({ type: z.string(), body: z.string() }) });
 const optionsStep = z.strictObject({ options: z.literal(true).describe('Send OPTIONS and wait for the response.') });

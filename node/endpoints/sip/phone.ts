@@ -1,17 +1,17 @@
 // A participant's SIP phone. It owns the user agent, the binding at the registrar and the local media ports, and it
 // places and accepts calls for `CallParticipant`.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
+import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { MediaPorts } from '../../protocols/calls/media-group.ts';
 import { type RegistrationBinder, RegistrationManager } from '../../protocols/calls/registration-manager.ts';
-import { renderOrReport, reportCallError } from '../../protocols/calls/error-reporting.ts';
 import type { CallRegistration, CallSignaling, IncomingCallHandler } from '../../protocols/calls/types.ts';
 import type { SipAgent, SipIncomingCall, SipRegistration } from '../../protocols/sip/types.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
+import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
 import { sipCallFailure } from './failure-cause.ts';
 import type { SipGroup } from './group.ts';
-import { IncomingSipCallAdapter, SipCallAdapter } from './call-adapter.ts';
-import { SdpMedia } from './sdp-media.ts';
 import { hostNameIn, withAddress } from './sdp-hostnames.ts';
+import { SdpMedia } from './sdp-media.ts';
 
 /** RFC 4028, 4. */
 const SESSION_S_MIN = 90;

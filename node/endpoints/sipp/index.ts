@@ -2,14 +2,14 @@
 // has the schema, command.ts the command line, process-pool.ts the assignment of endpoints to processes, and process.ts
 // one process. statistics.ts reads SIPp's measurements, and outcome.ts interprets its exit.
 
+import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { mediaProblems, sippRequirementsOf } from '../../base/programs/sipp-scenario.ts';
-import type { EndpointContext, EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { compileDestination, parseSippServer, reservedFlagReason } from './command.ts';
-import { createSippProcessPool } from './process-pool.ts';
 import { fieldCountOf, readInjection } from './injection.ts';
 import { sippMetrics } from './metrics.ts';
 import { isFile, optionsSchema, type SippOptions } from './options.ts';
+import { createSippProcessPool } from './process-pool.ts';
 
 /** Built-in SIPp scenarios that place calls. The others wait for calls or are halves of a third-party call. */
 const BUILT_IN = ['uac', 'regexp', 'branchc'];

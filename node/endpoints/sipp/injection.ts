@@ -2,9 +2,9 @@
 // the first row. Each row belongs to one partition, and each partition to one process at a time. Files may use any
 // encoding or line ending, and commas instead of semicolons.
 
-import { readCsv, sniffCsv } from '../../scenario/data/csv.ts';
 import { decodeText, withLineFeeds } from '../../base/decode-text.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { readCsv, sniffCsv } from '../../scenario/data/csv.ts';
 
 export interface InjectionFile {
   /** SIPp's row order: SEQUENTIAL, RANDOM or USER, with its options. */

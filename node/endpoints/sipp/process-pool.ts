@@ -3,8 +3,8 @@
 // whose last endpoint leaves finishes its calls and exits.
 
 import { createSocket } from 'node:dgram';
-import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { EndpointContext, GroupContext } from '../../api/endpoint.ts';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { SippDestination } from './command.ts';
 import type { SippOptions } from './options.ts';
 import type { SippExitError } from './outcome.ts';

@@ -4,9 +4,9 @@
 import type { Socket } from 'node:dgram';
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { GroupContext } from '../../api/endpoint.ts';
 import { type ProgramEnd, startProgram } from '../../base/programs/program.ts';
 import { normalizeSippXml } from '../../base/programs/sipp-scenario.ts';
-import type { GroupContext } from '../../api/endpoint.ts';
 import {
   buildSippCommand,
   CONTROL_HOST,

@@ -3,23 +3,23 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
-import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
-import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
-import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { HeldConnectionsByUrl } from '../../plan/held-connections.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
-import type { MetricDeclaration } from '../../stats/stats-types.ts';
+import { createHlsSeries, hlsMetrics } from '../../protocols/hls/metrics.ts';
+import { HlsViewerGroup } from '../../protocols/hls/playback-session.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
+import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
-import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
+import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup } from '../../protocols/websocket/socket-group.ts';
-import type { EndpointFactory, EndpointType, GroupContext, OncePlan, ValidationEnvironment } from '../../api/endpoint.ts';
+import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import { optionsSchema, type ViewerOptions } from './options.ts';
 import { ViewerEndpoint, type ViewerGroup } from './viewer.ts';
 

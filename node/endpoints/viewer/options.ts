@@ -2,8 +2,8 @@
 // options of the corresponding endpoint type. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
-import { streamFields } from '../../protocols/hls/options.ts';
 import { hookCallSchema } from '../../plan/http-call-schema.ts';
+import { streamFields } from '../../protocols/hls/options.ts';
 import { connectionFields, reconnectSchema, sessionFields } from '../../protocols/websocket/options.ts';
 
 export const optionsSchema = z.strictObject({

@@ -2,13 +2,13 @@
 // endpoint leaves or the stream ends, and then the `after` requests. The viewer has joined when playback starts. Losing
 // the socket does not stop playback.
 
-import { type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
-import { HttpSession } from '../../protocols/http/http-session.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
-import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
-import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
-import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 import type { Endpoint, EndpointContext, LeaveReason } from '../../api/endpoint.ts';
+import { type HlsViewerGroup, PlaybackSession } from '../../protocols/hls/playback-session.ts';
+import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
+import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
+import type { WebSocketSessionContext } from '../../protocols/websocket/session.ts';
 
 export interface ViewerGroup {
   readonly audience: HlsViewerGroup;

@@ -1,10 +1,10 @@
 // Validation across keys: checks that the chosen signaling supports the requested behavior, and that referenced files
 // exist.
 
+import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
 import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
-import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
 

@@ -3,22 +3,22 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { GroupContext } from '../../api/endpoint.ts';
 import { hostPortOf } from '../../base/host-port.ts';
-import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
-import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
-import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
-import type { RequestStep } from '../../protocols/http/request-steps.ts';
-import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { CallOptions } from '../../plan/http-call-schema.ts';
 import { compileTemplate, type Template } from '../../plan/template.ts';
+import { type CompiledRequest, compileRequest, type RequestMetrics } from '../../protocols/http/compile-request.ts';
+import type { RequestStep } from '../../protocols/http/request-steps.ts';
+import type { SetupRequestOptions } from '../../protocols/http/setup-requests.ts';
+import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
 import { dataChannelLibrary } from '../../protocols/webrtc/link/library-security.ts';
 import { openPeers } from '../../protocols/webrtc/peers.ts';
 import type { PairQuality, Peers, PublishProfile } from '../../protocols/webrtc/types.ts';
-import type { GroupContext } from '../../api/endpoint.ts';
-import type { SignalingClientGroup } from './signaling-client.ts';
 import { createVisitSeries } from './metrics.ts';
 import { type WebrtcOptions, webrtcBehaviorOf } from './options.ts';
 import { publishedKindsOf } from './publish-subscribe.ts';
+import type { SignalingClientGroup } from './signaling-client.ts';
 import { targetsOf } from './targets.ts';
 import type { SignalingSessionFactory } from './types.ts';
 

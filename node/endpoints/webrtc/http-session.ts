@@ -3,20 +3,20 @@
 // respond with 406 and a counteroffer.
 
 import { z } from 'zod';
+import { headersSchema } from '../../plan/option-schemas.ts';
+import { compileTemplate, type Template } from '../../plan/template.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
 import { describeResponse } from '../../protocols/http/request-error.ts';
 import type { HttpResponse, SplitUrl } from '../../protocols/http/types.ts';
 import { resolveLocation, splitUrl, withUrlCredentials } from '../../protocols/http/url.ts';
-import { urlEscape } from '../../plan/template-filters.ts';
-import { headersSchema } from '../../plan/option-schemas.ts';
-import { compileTemplate, type Template } from '../../plan/template.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
-import { requireDescription, visitGeneratorError, visitTargetError } from './visit-error.ts';
 import { candidateLines, iceServersIn, sdpAttributeValues, sdpFragmentOf } from './http-fields.ts';
 import { receiveCountsOf } from './publish-subscribe.ts';
 import { httpUrlSchema } from './schemas.ts';
 import { TrickleBuffer, type TrickleCandidate } from './trickle.ts';
 import type { SignalingGroup, SignalingHost, SignalingSession, SignalingSessionFactory } from './types.ts';
+import { requireDescription, visitGeneratorError, visitTargetError } from './visit-error.ts';
 
 export const httpSessionSchema = z.strictObject({
   url: httpUrlSchema,

@@ -2,10 +2,10 @@
 // schema, participant.ts runs a session, and visit.ts one stay in a meeting. Each signaling protocol is a separate
 // module.
 
+import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { peerMetrics } from '../../protocols/webrtc/metrics.ts';
 import { createWorstPairs } from '../../protocols/webrtc/worst-pairs.ts';
-import type { EndpointFactory, EndpointType, GroupContext, OncePlan } from '../../api/endpoint.ts';
 import { checkWebrtcOptions } from './check.ts';
 import { prepareWebrtcGroup } from './group.ts';
 import { visitMetrics } from './metrics.ts';

@@ -2,10 +2,10 @@
 // the options common to all protocols. Values captured in `before` are available as ${captured.NAME}.
 
 import { z } from 'zod';
+import { scan } from '../../api/registry-scan.ts';
 import { assert } from '../../base/assert.ts';
 import { hookCallSchema, linkFields } from '../../plan/http-call-schema.ts';
 import { percentageSchema } from '../../plan/option-schemas.ts';
-import { scan } from '../../api/registry-scan.ts';
 import { parseIceServerUrl } from '../../protocols/webrtc/link/candidate.ts';
 import type { PublishProfile } from '../../protocols/webrtc/types.ts';
 import { reconnectSchema } from '../../protocols/websocket/options.ts';

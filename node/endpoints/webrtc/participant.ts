@@ -1,11 +1,11 @@
 // Runs one WebRTC participant's session: the `before` calls, one or more visits as `reconnect` specifies, and the
 // `after` calls. The participant counts as disconnected unless it left its last visit voluntarily.
 
-import { HttpSession } from '../../protocols/http/http-session.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps } from '../../protocols/http/request-steps.ts';
 import { reconnectWaitMs } from '../../protocols/websocket/reconnect.ts';
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
 import type { WebrtcGroup } from './group.ts';
 import { TEARDOWN_GRACE_FRACTION, Visit } from './visit.ts';
 

@@ -2,9 +2,9 @@
 
 import { z } from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
+import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
 import { PUBLISH_PROFILES, type PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { AudioProfile, PublishProfile, RtcMediaKind, VideoProfile } from '../../protocols/webrtc/types.ts';
-import { VIDEO_PAYLOAD_BYTES } from '../../protocols/media/codec/video/types.ts';
 
 export const TRACK_KINDS = ['audio', 'video'] as const;
 export const SIMULCAST_LAYERS = ['low', 'medium', 'high'] as const;

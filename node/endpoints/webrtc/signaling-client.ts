@@ -4,22 +4,22 @@
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
-import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
-import { HttpSession, type HttpSessionContext } from '../../protocols/http/http-session.ts';
+import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { HttpClient } from '../../protocols/http/client.ts';
-import { describeResponse, requestErrorOf } from '../../protocols/http/request-error.ts';
+import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import { type CookieJar, withCookies } from '../../protocols/http/cookies.ts';
 import { cookieSecrets } from '../../protocols/http/excerpt.ts';
-import type { ConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { HttpSession, type HttpSessionContext } from '../../protocols/http/http-session.ts';
+import { describeResponse, requestErrorOf } from '../../protocols/http/request-error.ts';
 import { retryAfterMs } from '../../protocols/http/retry-after.ts';
+import type { ConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { HttpRequest, HttpResponse } from '../../protocols/http/types.ts';
 import { splitUrl } from '../../protocols/http/url.ts';
-import { missingNames, type Template, type TemplateValues } from '../../plan/template.ts';
 import { connectorFor } from '../../protocols/websocket/connect.ts';
 import type { WebSocketConnection, WebSocketListener } from '../../protocols/websocket/connection.ts';
-import { VisitError, type VisitFailure, visitGeneratorError, visitTargetError } from './visit-error.ts';
 import type { VisitSeries } from './metrics.ts';
+import { VisitError, type VisitFailure, visitGeneratorError, visitTargetError } from './visit-error.ts';
 
 export interface SignalingClientGroup {
   readonly clock: Clock;

@@ -2,11 +2,11 @@
 // reports, so participants on different machines agree without coordination. Each participant measures its own speaker
 // switch, from when it starts talking until the server reports it, which needs only one clock.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
-import type { SignalingClient } from './signaling-client.ts';
 import type { VisitSeries } from './metrics.ts';
+import type { SignalingClient } from './signaling-client.ts';
 
 /** The parts of a visit that speaker turns and data messages use. */
 export interface VisitContext {

@@ -6,14 +6,14 @@
 import type { ZodType } from 'zod';
 import type { Problem } from '../../base/errors.ts';
 import type { Rng } from '../../base/rng.ts';
-import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { CallOptions } from '../../plan/http-call-schema.ts';
+import type { CompiledRequest } from '../../protocols/http/compile-request.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import type { PublishProfileName } from '../../protocols/webrtc/profiles.ts';
 import type { Peer, PeerInit, PublishProfile, RtcMediaKind } from '../../protocols/webrtc/types.ts';
-import type { SignalingClient } from './signaling-client.ts';
 import type { DataEnvelope } from './data-messages.ts';
 import type { Subscription } from './publish-subscribe.ts';
+import type { SignalingClient } from './signaling-client.ts';
 import type { SpeakerTurns } from './speaker-turns.ts';
 
 export interface SignalingProtocol<Options = unknown> {

@@ -2,24 +2,24 @@
 // signaling opens, decides when the participant has joined and whether it stayed to the end, and closes everything. The
 // first failure ends it, and the participant decides whether to reconnect.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { TimerEntry } from '../../base/clock.ts';
 import { hostOf, hostPortOf } from '../../base/host-port.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import type { Rng } from '../../base/rng.ts';
-import type { CookieJar } from '../../protocols/http/cookies.ts';
 import type { TemplateValues } from '../../plan/template.ts';
-import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import type { CookieJar } from '../../protocols/http/cookies.ts';
 import type { IceServer } from '../../protocols/webrtc/link/types.ts';
 import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
 import type { Peer } from '../../protocols/webrtc/types.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
-import { SignalingClient } from './signaling-client.ts';
-import { VisitError, type VisitFailure, visitTargetError } from './visit-error.ts';
-import type { WebrtcGroup } from './group.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { DataMessages } from './data-messages.ts';
-import { iceTargetOf } from './targets.ts';
+import type { WebrtcGroup } from './group.ts';
+import { SignalingClient } from './signaling-client.ts';
 import { SpeakerTurns } from './speaker-turns.ts';
+import { iceTargetOf } from './targets.ts';
 import type { OpenPeerOptions, SignalingHost, SignalingSession } from './types.ts';
+import { VisitError, type VisitFailure, visitTargetError } from './visit-error.ts';
 
 export interface VisitInit {
   readonly context: EndpointContext;

@@ -4,20 +4,20 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { hostPortOf } from '../../base/host-port.ts';
-import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
+import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { compileSetupRequests } from '../../protocols/http/setup-requests.ts';
 import { connectionSettingsProblems, loadConnectionSettings, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import { createHttpTransport } from '../../protocols/http/transport/transport.ts';
-import { withoutThinkTimes } from '../../plan/short-waits.ts';
 import { MESSAGE_NAMES } from '../../protocols/websocket/compile.ts';
 import { clientKindFor } from '../../protocols/websocket/connect.ts';
 import { websocketMetrics } from '../../protocols/websocket/metrics.ts';
-import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { sessionOnce } from '../../protocols/websocket/once.ts';
+import { sendingBps, sendingMillicores, socketProblems } from '../../protocols/websocket/preflight.ts';
 import { createSocketGroup } from '../../protocols/websocket/socket-group.ts';
-import type { EndpointFactory, EndpointType, GroupContext, ValidationEnvironment } from '../../api/endpoint.ts';
 import { optionsSchema, type WebsocketOptions } from './options.ts';
 import { WebSocketEndpoint, type WebSocketEndpointGroup } from './participant.ts';
 

@@ -1,14 +1,14 @@
 // One session of a `websocket` endpoint: the `before` requests, the WebSocket connection with its reconnections, and
 // the `after` requests.
 
-import { HttpSession } from '../../protocols/http/http-session.ts';
+import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import type { TemplateValues } from '../../plan/template.ts';
 import { type CookieJar, createCookieJar } from '../../protocols/http/cookies.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
 import { performRequestSteps, type RequestStep } from '../../protocols/http/request-steps.ts';
 import type { HttpTransport } from '../../protocols/http/transport/transport.ts';
-import type { TemplateValues } from '../../plan/template.ts';
-import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 import { CLOSE_GRACE_FRACTION } from '../../protocols/websocket/connection-attempt.ts';
-import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import { ReconnectingSocket, type SocketGroup } from '../../protocols/websocket/reconnecting-socket.ts';
 
 export interface WebSocketEndpointGroup {
   readonly socketGroup: SocketGroup;

@@ -3,11 +3,11 @@
 // load ends, or on the operator's command.
 
 import { hasSwarmTime } from '../../core/clock.ts';
+import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs } from '../../core/view.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
 import { isFaultTarget, peerContextOf } from './host-selection.ts';
-import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
 import type { FaultDispatch } from './log-messages.ts';
 
 /** A dispatch that arrives later than this after its start time is rejected, because the fault would occur unexpectedly. */

@@ -4,15 +4,15 @@
 // time, so that all hosts act together.
 
 import { hashString } from '../../base/rng.ts';
+import type { Injection } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type FaultSchedule, type PlannedFault, pickCount } from '../../plan/fault-types.ts';
 import { faultStateOf, type InjectionRecord, isHealedBy } from './fault-state.ts';
 import { formatFaultHosts, matchingNodes, rejectionBy } from './host-selection.ts';
 import { injectionEndMs, injectionOf, wasApplied } from './injections.ts';
-import { type RecentEvaluations, type RecentThresholdResult, type SwarmInterval, WINDOW_LAG_MS } from './recent-thresholds.ts';
-import type { Injection } from '../../core/fault-injection.ts';
 import type { FaultDispatch, RecoveryReport } from './log-messages.ts';
+import { type RecentEvaluations, type RecentThresholdResult, type SwarmInterval, WINDOW_LAG_MS } from './recent-thresholds.ts';
 
 /** Time for a dispatch to reach the hosts, and for them to journal the undo and start the watchdog. */
 export const DISPATCH_LEAD_MS = 2000;

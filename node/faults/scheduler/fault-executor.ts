@@ -1,8 +1,8 @@
 // The interface between the pure fault scheduler (Goblin) and the components that apply faults: to a scout's host, to
 // the endpoints' links, or to the node itself.
 
-import type { Fault } from '../../plan/fault-types.ts';
 import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
+import type { Fault } from '../../plan/fault-types.ts';
 
 /** Applies faults on one node. No method throws or rejects. */
 export interface FaultExecutor {

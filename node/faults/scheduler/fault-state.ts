@@ -5,11 +5,11 @@
 
 import { hash } from 'node:crypto';
 import { compareEntries } from '../../core/facts.ts';
+import type { FaultCommand } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
-import { FAULT_LIMITS, type Fault, type FaultSearch, type PlannedFault } from '../../plan/fault-types.ts';
 import { whenText } from '../../plan/fault-format.ts';
-import type { FaultCommand } from '../../core/fault-injection.ts';
+import { FAULT_LIMITS, type Fault, type FaultSearch, type PlannedFault } from '../../plan/fault-types.ts';
 import {
   type FaultDispatch,
   isFaultCommand,

@@ -4,14 +4,14 @@
 
 import { isRelayedAddress } from '../../base/multiaddr.ts';
 import { hashString } from '../../base/rng.ts';
+import type { PeerContext } from '../../core/fault-injection.ts';
 import { hasLeft } from '../../core/leader.ts';
 import type { NodeId, RosterMember } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { areDispensable, canElectSuccessor, hasLostFaultLease, nodeName } from '../../core/view.ts';
-import { type Fault, type FaultSchedule, hasLabels, type Labels, matchesWhere, pickCount } from '../../plan/fault-types.ts';
 import { labelsText } from '../../plan/fault-format.ts';
+import { type Fault, type FaultSchedule, hasLabels, type Labels, matchesWhere, pickCount } from '../../plan/fault-types.ts';
 import { faultStateOf } from './fault-state.ts';
-import type { PeerContext } from '../../core/fault-injection.ts';
 import type { OutcomeReport } from './log-messages.ts';
 
 const liveMembers = (state: NodeState): RosterMember[] =>

@@ -1,10 +1,10 @@
 // Turns fault injections into run events, which also appear as bands on the charts. A band lasts from when the first
 // host applied the fault until the last one healed it. Every node derives the events from its own copy of the log.
 
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { Note, SpanMark } from '../../results/aggregate/notes.ts';
 import { formatDuration } from '../../stats/units.ts';
 import { injectionEndMs, wasApplied } from './injections.ts';
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 
 const NAMES_MAX = 3;
 

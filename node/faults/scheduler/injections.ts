@@ -1,12 +1,12 @@
 // Presents the fault state as a list of injections, each with its outcome on every host. The status, the events and the
 // report are built from this list.
 
+import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { nodeName } from '../../core/view.ts';
 import { whereText } from '../../plan/fault-format.ts';
 import { faultStateOf, type InjectionRecord } from './fault-state.ts';
-import type { Injection, InjectionHost } from '../../core/fault-injection.ts';
 import type { OutcomeReport } from './log-messages.ts';
 
 export const isInjectionOpen = ({ state }: Pick<InjectionHost, 'state'>): boolean => state === 'cued' || state === 'applied';

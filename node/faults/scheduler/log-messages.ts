@@ -1,9 +1,6 @@
 // The fault messages that nodes append to the replicated log, and their validators. They are opaque to the core and to
 // the wire format. Every node ignores a message that fails validation.
 
-import type { NodeId } from '../../core/messages.ts';
-import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
-import { countShape, nodeShape } from '../../core/codec/entry-validators.ts';
 import {
   dataOf,
   eitherOf,
@@ -19,7 +16,10 @@ import {
   type Shape,
   textOf,
 } from '../../base/binary/shape-check.ts';
+import { countShape, nodeShape } from '../../core/codec/entry-validators.ts';
 import type { FaultCommand, FaultOutcome, Injection } from '../../core/fault-injection.ts';
+import type { NodeId } from '../../core/messages.ts';
+import { FAULT_LIMITS, type Fault } from '../../plan/fault-types.ts';
 
 /** The coordinator's dispatch of a fault to these nodes at this time. `nodes` is empty if the injection is skipped. */
 export interface FaultDispatch {

@@ -5,10 +5,10 @@
 import type { NodeId } from '../../core/messages.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import { addWindowToAggregate, createAggregate } from '../../results/aggregate/aggregate.ts';
-import { recordedNames } from '../../stats/call-metric-aliases.ts';
-import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { evaluateThresholds } from '../../results/summary/threshold-eval.ts';
+import { recordedNames } from '../../stats/call-metric-aliases.ts';
+import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { formatDuration, formatMeasured } from '../../stats/units.ts';
 

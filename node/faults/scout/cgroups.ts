@@ -6,8 +6,8 @@ import { accessSync, constants } from 'node:fs';
 import { join, relative } from 'node:path';
 import { ok, type Result } from '../../base/errors.ts';
 import type { HogLoad, HostChange, HostFaultContext } from '../fault.ts';
-import { readTextOrEmpty } from './processes.ts';
 import { faultRejection, targetProcessesOf } from './fault-targets.ts';
+import { readTextOrEmpty } from './processes.ts';
 
 export interface Cgroup {
   readonly version: 1 | 2;

@@ -5,8 +5,8 @@
 import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
 import { formatDuration } from '../../base/duration.ts';
-import type { FaultScope, FaultType } from '../fault.ts';
 import { type Fault, hasLabels, type Labels } from '../../plan/fault-types.ts';
+import type { FaultScope, FaultType } from '../fault.ts';
 import type { ScoutFile } from './scout-file.ts';
 
 type Allow = ScoutFile['allow'];

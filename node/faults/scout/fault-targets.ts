@@ -6,9 +6,9 @@ import { existsSync, realpathSync, statSync } from 'node:fs';
 import { assert } from '../../base/assert.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../fault.ts';
-import type { NamedProcess } from './scout-file.ts';
 import { isBelowAny } from './fault-policy.ts';
 import { ancestryOf, type FoundProcess, findProcesses, matcherOf, trySignal } from './processes.ts';
+import type { NamedProcess } from './scout-file.ts';
 import { unitStopBlocker } from './systemd-units.ts';
 
 export interface TargetProcesses {

@@ -6,8 +6,8 @@ import { rmSync } from 'node:fs';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { shellJoin } from '../../base/shell-quote.ts';
 import type { HostChange } from '../fault.ts';
-import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf } from './journal.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
+import { bootId, type FaultJournal, type JournalEntry, type JournalRecord, networkNamespaceOf } from './journal.ts';
 import { allPids, FAULT_TAG_VARIABLE, type FoundProcess, isRunning, readTextOrEmpty, trySignal, variableOf } from './processes.ts';
 import { type HealResult, undoAll } from './undo.ts';
 

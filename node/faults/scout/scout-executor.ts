@@ -5,19 +5,19 @@
 
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
-import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import type { FaultOutcome, FaultTask, PeerContext } from '../../core/fault-injection.ts';
 import type { Fault } from '../../plan/fault-types.ts';
+import type { FaultRegistry, HostChange, HostFaultType } from '../fault.ts';
+import type { FaultExecutor } from '../scheduler/fault-executor.ts';
 import { faultConflict, otherRunConflict } from './admission.ts';
-import type { ScoutFile } from './scout-file.ts';
 import { policyViolationOf } from './fault-policy.ts';
-import type { FaultJournal } from './journal.ts';
-import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
-import { healCommand, healTag, touchedBy } from './leftovers.ts';
 import { type HostRuntime, hostProbeOf, messageOf, PROGRAM_MS_MAX } from './host-runtime.ts';
+import type { FaultJournal } from './journal.ts';
+import { healCommand, healTag, touchedBy } from './leftovers.ts';
 import { processOf } from './processes.ts';
+import type { ScoutFile } from './scout-file.ts';
 import type { FaultCycle, FinalOutcome } from './watchdog.ts';
+import { startWatchdog, type WatchdogProcess } from './watchdog-process.ts';
 
 export interface ScoutExecutorInit {
   readonly file: ScoutFile;

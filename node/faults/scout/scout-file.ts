@@ -6,14 +6,14 @@
 import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { z } from 'zod';
+import { decodeText } from '../../base/decode-text.ts';
+import { fail, ok, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
 import { parseLenientNumber } from '../../base/yaml/coerce.ts';
 import { pathAsWritten, withSchemaKeys } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { findingsOf, type ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { parseYamlSource, SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
-import { decodeText } from '../../base/decode-text.ts';
-import { fail, ok, type Result } from '../../base/errors.ts';
-import { suggestion } from '../../base/suggest.ts';
 import { durationSchema, nameSchema, absolutePathSchema as path, regexSchema } from '../../plan/option-schemas.ts';
 import { parsePrometheusSelector } from './meters/exposition.ts';
 

@@ -2,8 +2,8 @@
 // failed, and stuck if it remains, even if its undo succeeded. A stuck change does not prevent the others from being
 // undone. The watchdog, a scout that has lost its watchdog, and `quilt-swarm heal` all use this code.
 
-import type { HostChange } from '../fault.ts';
 import type { FaultOutcome } from '../../core/fault-injection.ts';
+import type { HostChange } from '../fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from './actions.ts';
 import { type HostRuntime, messageOf, pollUntil } from './host-runtime.ts';
 

@@ -5,8 +5,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
-import { HEALING_MS_MAX } from './leftovers.ts';
 import { type HostRuntime, withFaultTag } from './host-runtime.ts';
+import { HEALING_MS_MAX } from './leftovers.ts';
 import { type FoundProcess, isStopped, processOf } from './processes.ts';
 import type { WatchdogCommand, WatchdogMessage } from './watchdog.ts';
 

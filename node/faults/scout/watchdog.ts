@@ -4,12 +4,12 @@
 // packages.
 
 import { writeFileSync } from 'node:fs';
-import type { HostAction, HostChange } from '../fault.ts';
 import type { FaultOutcome } from '../../core/fault-injection.ts';
+import type { HostAction, HostChange } from '../fault.ts';
 import { performAction } from './actions.ts';
 import { prepareHog } from './hog.ts';
-import type { FaultJournal } from './journal.ts';
 import { type HostRuntime, messageOf, withFaultTag } from './host-runtime.ts';
+import type { FaultJournal } from './journal.ts';
 import { isRunning, readTextOrEmpty } from './processes.ts';
 import { type HealResult, undoAll } from './undo.ts';
 

@@ -3,9 +3,9 @@
 
 import { z } from 'zod';
 import { bitrateSchema, durationSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
 import { bytesIn, type FaultQueue, FRAME_BYTES, missingForQueues, queueChanges } from '../scout/network/queues.ts';
-import type { HostFaultType } from '../fault.ts';
 
 /** TCP segmentation offload passes several segments as one packet, and a packet larger than the queue would never be sent. */
 const QUEUE_BYTES_MIN = 10 * FRAME_BYTES;

@@ -4,9 +4,9 @@
 
 import { z } from 'zod';
 import { hasLabels, type Labels } from '../../plan/fault-types.ts';
+import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
 import { labelsSchema, labelsText, serviceText, trafficFilterFields, trafficScopeOf } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const sideSchema = z
   .union([z.union([z.string().min(1), z.number()]).transform((zone): Labels => ({ zone: String(zone) })), labelsSchema])

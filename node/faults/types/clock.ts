@@ -7,10 +7,10 @@ import { z } from 'zod';
 import { formatDuration, parseDuration } from '../../base/duration.ts';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
-import { readPlainFile } from '../scout/actions.ts';
-import { readTextOrEmpty } from '../scout/processes.ts';
-import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { readPlainFile } from '../scout/actions.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import { readTextOrEmpty } from '../scout/processes.ts';
 
 const stepMsOf = (text: string): number => (text.startsWith('-') ? -1 : 1) * (parseDuration(text.replace(/^[+-]/, '')) ?? 0);
 

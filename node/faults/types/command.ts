@@ -5,8 +5,8 @@
 import { assert } from '../../base/assert.ts';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
-import { faultRejection, noPrerequisites } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { faultRejection, noPrerequisites } from '../scout/fault-targets.ts';
 
 /** The name is passed as an argument and never interpolated into the script. */
 const IS_PROGRAM = ['sh', '-c', 'case $1 in */*) test -f "$1" -a -x "$1" ;; *) command -v "$1" ;; esac', 'sh'];

@@ -5,10 +5,10 @@ import { availableParallelism } from 'node:os';
 import { z } from 'zod';
 import { nameSchema, percentageSchema } from '../../plan/option-schemas.ts';
 import { plural } from '../../stats/units.ts';
-import { hogChanges } from '../scout/cgroups.ts';
-import { withShortForm } from '../scout/network/options.ts';
-import { noPrerequisites } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { hogChanges } from '../scout/cgroups.ts';
+import { noPrerequisites } from '../scout/fault-targets.ts';
+import { withShortForm } from '../scout/network/options.ts';
 
 /** Size limit of Node's thread pool. */
 const CORES_MAX = 1024;

@@ -4,9 +4,9 @@
 import { z } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema, nameSchema } from '../../plan/option-schemas.ts';
-import { withShortForm } from '../scout/network/options.ts';
-import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { noPrerequisites, restartChanges } from '../scout/fault-targets.ts';
+import { withShortForm } from '../scout/network/options.ts';
 
 /** Time needed to start the service, verify that it runs, and journal the next crash. */
 const UP_MS_MIN = 1000;

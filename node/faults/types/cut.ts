@@ -3,8 +3,8 @@
 // endpoint type defines what a cut does (`Endpoint.cut`).
 
 import { z } from 'zod';
-import { percentageSchema } from '../../plan/option-schemas.ts';
 import { affectedCallersText, type ClientFault, groupsSchema } from '../../plan/client-fault.ts';
+import { percentageSchema } from '../../plan/option-schemas.ts';
 import type { ClientFaultType } from '../fault.ts';
 
 const options = z

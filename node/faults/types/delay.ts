@@ -4,9 +4,9 @@
 import { z } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { amountSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
 import { type FaultQueue, missingForQueues, queueChanges } from '../scout/network/queues.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const DELAY_MS_MAX = 60_000;
 /** netem stores jitter as nanoseconds in 31 bits. */

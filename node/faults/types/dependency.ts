@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { suggestion } from '../../base/suggest.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { blockService, missingForMode } from '../scout/network/drops.ts';
 import {
   modeSchema,
@@ -17,7 +18,6 @@ import {
   trafficScopeOf,
   withShortForm,
 } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const KNOWN_PORTS = new Map<string, (number | string)[]>([
   ['cassandra', [9042, 9142, 9160]],

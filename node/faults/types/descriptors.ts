@@ -6,11 +6,11 @@ import { readdirSync } from 'node:fs';
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { limitFiles } from '../scout/actions.ts';
+import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { softFileLimitOf } from '../scout/processes.ts';
-import { faultRejection, missingUtility, targetProcessesOf } from '../scout/fault-targets.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const options = withShortForm(
   'process',

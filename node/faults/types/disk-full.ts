@@ -7,10 +7,10 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { absolutePathSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
-import { isWritable } from '../scout/cgroups.ts';
-import { withShortForm } from '../scout/network/options.ts';
-import { faultRejection, missingUtility, realFolderOf } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { isWritable } from '../scout/cgroups.ts';
+import { faultRejection, missingUtility, realFolderOf } from '../scout/fault-targets.ts';
+import { withShortForm } from '../scout/network/options.ts';
 
 const options = withShortForm('path', z.string(), z.strictObject({ path: absolutePathSchema, leave: sizeSchema.prefault('0B') }));
 

@@ -3,9 +3,9 @@
 // Unix sockets.
 
 import { z } from 'zod';
+import type { HostFaultType } from '../fault.ts';
 import { blockService, missingForMode } from '../scout/network/drops.ts';
 import { modeSchema, modeText, peersSchema, peersText, portsSchema, trafficScopeOf, withShortForm } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 /** Plain DNS, and DNS over TLS or QUIC. */
 const PORTS = [53, 853];

@@ -4,9 +4,9 @@
 import { z } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
 import { durationSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
 import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 /** Each phase writes to disk and starts programs, so shorter phases could not be timed accurately. */
 const PHASE_MS_MIN = 500;

@@ -3,8 +3,8 @@
 // packets.
 
 import { z } from 'zod';
-import { checkImpairment, impairmentOf, impairmentSchema, type LinkConditions, percentText, presetSchema } from '../../plan/impairment.ts';
 import { affectedCallersText, groupsSchema } from '../../plan/client-fault.ts';
+import { checkImpairment, impairmentOf, impairmentSchema, type LinkConditions, percentText, presetSchema } from '../../plan/impairment.ts';
 import type { ClientFaultType } from '../fault.ts';
 
 const longFormSchema = impairmentSchema.extend({ groups: groupsSchema.optional() }).superRefine(checkImpairment);

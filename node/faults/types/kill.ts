@@ -4,9 +4,9 @@
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
-import { withShortForm } from '../scout/network/options.ts';
-import { noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
+import { withShortForm } from '../scout/network/options.ts';
 
 const options = withShortForm(
   'process',

@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { percentageSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
 import {
   amountSchema,
@@ -13,7 +14,6 @@ import {
   trafficText,
   withShortForm,
 } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const options = withShortForm(
   'share',

@@ -5,10 +5,10 @@
 import { z } from 'zod';
 import { durationSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
-import { hogChanges } from '../scout/cgroups.ts';
-import { withShortForm } from '../scout/network/options.ts';
-import { noPrerequisites } from '../scout/fault-targets.ts';
 import type { HostFaultType } from '../fault.ts';
+import { hogChanges } from '../scout/cgroups.ts';
+import { noPrerequisites } from '../scout/fault-targets.ts';
+import { withShortForm } from '../scout/network/options.ts';
 
 const options = withShortForm(
   'size',

@@ -3,9 +3,9 @@
 // partition through its own timeouts.
 
 import { z } from 'zod';
+import type { HostFaultType } from '../fault.ts';
 import { dropOnPath, missingForDrops } from '../scout/network/drops.ts';
 import { directionSchema, peersSchema, trafficFilterFields, trafficScopeOf, trafficText, withShortForm } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const options = withShortForm(
   'from',

@@ -4,10 +4,10 @@
 import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { nameSchema } from '../../plan/option-schemas.ts';
+import type { HostFaultType } from '../fault.ts';
+import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
 import { withShortForm } from '../scout/network/options.ts';
 import { isStopped } from '../scout/processes.ts';
-import { faultRejection, noPrerequisites, targetProcessesOf } from '../scout/fault-targets.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const options = withShortForm('process', z.string(), z.strictObject({ process: nameSchema }));
 

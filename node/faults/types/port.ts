@@ -2,6 +2,7 @@
 // break with their next packet. The same port on other hosts stays reachable; use `dependency` to block that.
 
 import { z } from 'zod';
+import type { HostFaultType } from '../fault.ts';
 import { closeOwnPorts, missingForMode } from '../scout/network/drops.ts';
 import {
   modeSchema,
@@ -13,7 +14,6 @@ import {
   trafficScopeOf,
   withShortForm,
 } from '../scout/network/options.ts';
-import type { HostFaultType } from '../fault.ts';
 
 const options = withShortForm(
   'ports',

@@ -7,10 +7,10 @@ import { z } from 'zod';
 import { ok } from '../../base/errors.ts';
 import { absolutePathSchema, nameSchema, sizeSchema } from '../../plan/option-schemas.ts';
 import { formatBytes } from '../../stats/units.ts';
-import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
-import { readTextOrEmpty } from '../scout/processes.ts';
-import { faultRejection, realFolderOf, targetProcessesOf } from '../scout/fault-targets.ts';
 import type { HostChange, HostFaultType } from '../fault.ts';
+import { type Cgroup, cgroupOf, isWritable } from '../scout/cgroups.ts';
+import { faultRejection, realFolderOf, targetProcessesOf } from '../scout/fault-targets.ts';
+import { readTextOrEmpty } from '../scout/processes.ts';
 
 const options = z.strictObject({
   process: nameSchema,

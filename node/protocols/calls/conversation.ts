@@ -2,14 +2,14 @@
 // side. It reacts to call events and to timers on the worker's clock, and never polls. A failed call is reported once,
 // with one cause.
 
-import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { EndpointContext } from '../../api/endpoint.ts';
+import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { Template } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
+import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { CallSeries } from './metrics.ts';
 import type { CallBehavior, CallStep } from './options.ts';
-import { describeSilence, renderOrReport, reportCallError, UNANSWERED_MS } from './error-reporting.ts';
 import type { Call, CallFailure, CallListener } from './types.ts';
 
 /** State shared by the participants of a group. */

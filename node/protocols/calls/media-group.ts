@@ -6,13 +6,13 @@ import { lookup } from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
-import { createRng } from '../../base/rng.ts';
 import type { GroupContext } from '../../api/endpoint.ts';
+import { createRng } from '../../base/rng.ts';
 import type { MediaEngine, MediaPort, MediaPortInit, MediaSeries } from '../media/engine/engine-types.ts';
-import { localAddressToward } from '../media/udp/local-address.ts';
-import { createMediaSeries } from '../media/metrics.ts';
 import { acquireEngine } from '../media/engine/shared-engine.ts';
+import { createMediaSeries } from '../media/metrics.ts';
 import { codecsOf, createScriptSelector, type ScriptSelector } from '../media/stream-scripts.ts';
+import { localAddressToward } from '../media/udp/local-address.ts';
 import { type CallStreamOptions, MEDIA_KINDS, type MediaKind } from './media-options.ts';
 
 /** A group's codecs, packet scripts and series for one media kind. */

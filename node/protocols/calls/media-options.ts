@@ -3,9 +3,9 @@
 
 import { z } from 'zod';
 import type { Problem } from '../../base/errors.ts';
+import { durationSchema } from '../../plan/option-schemas.ts';
 import { audioSchema, type StreamOptions, videoSchema } from '../media/stream-options.ts';
 import { checkStreamFiles, type MediaFileAccess, streamBitsPerSecond, streamPacketsPerSecond } from '../media/stream-scripts.ts';
-import { durationSchema } from '../../plan/option-schemas.ts';
 
 export const callMediaOptions = {
   audio: audioSchema.default('audio-80k'),

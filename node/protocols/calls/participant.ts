@@ -2,8 +2,8 @@
 // configured, and then places calls (redialing as the scenario specifies) or answers them. On a graceful stop it hangs
 // up and then unregisters. conversation.ts handles each call.
 
-import { networkCause } from '../../base/network-cause.ts';
 import type { Endpoint, EndpointContext } from '../../api/endpoint.ts';
+import { networkCause } from '../../base/network-cause.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { type CallGroup, type CallOutcome, Conversation } from './conversation.ts';
 import { reportCallError } from './error-reporting.ts';

@@ -2,11 +2,11 @@
 // attempt is reported and, unless the failure is permanent, retried with backoff as a phone would. The protocol stack
 // sends the requests and the periodic refreshes.
 
-import type { Clock } from '../../base/clock.ts';
-import { exponentialBackoff } from '../../base/backoff.ts';
 import type { EndpointContext } from '../../api/endpoint.ts';
-import type { CallSeries, RequestSeries } from './metrics.ts';
+import { exponentialBackoff } from '../../base/backoff.ts';
+import type { Clock } from '../../base/clock.ts';
 import { reportCallError, UNANSWERED_MS } from './error-reporting.ts';
+import type { CallSeries, RequestSeries } from './metrics.ts';
 import type { CallFailure, CallRegistration } from './types.ts';
 
 /** Exponential backoff between attempts (RFC 5626, 4.5). Jitter shortens each delay by up to half. */

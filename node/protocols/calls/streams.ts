@@ -2,8 +2,8 @@
 // call, follow renegotiation, and obey hold and mute. Negotiation itself belongs to the endpoint type's signaling. RTP
 // is sent only to the run's allowed targets, whatever address the peer signals.
 
-import { uriHost } from '../../base/host-port.ts';
 import type { EndpointContext } from '../../api/endpoint.ts';
+import { uriHost } from '../../base/host-port.ts';
 import type { MediaPort, MediaStream, MediaStreamInit, RemoteMedia, SrtpKey } from '../media/engine/engine-types.ts';
 import { scriptBitsPerSecond, scriptPacketsPerSecond } from '../media/packet-script.ts';
 import type { MediaGroup, MediaKindResources, MediaPorts } from './media-group.ts';

@@ -3,8 +3,8 @@
 // locally.
 
 import type { TraceDirection } from '../../base/trace.ts';
-import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import { addressText } from './addresses.ts';
+import { encodeTpkt, TpktFramer } from './codec/tpkt.ts';
 import type { H323Core, TimerTarget } from './core.ts';
 import { socketFailure, targetFailure } from './failure.ts';
 import { traceH245, traceQ931 } from './trace.ts';

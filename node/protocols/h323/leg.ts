@@ -5,9 +5,9 @@
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
 import { createH245Session } from './control/session.ts';
 import type { H245Event, H245Session, H245SessionOwner, H323LocalMedia } from './control/types.ts';
-import { H245Transport, type H245TransportOwner } from './h245-transport.ts';
 import type { CallIdentity, TerminalContext } from './core.ts';
 import { type ReleaseReason, releaseReasons, targetFailure } from './failure.ts';
+import { H245Transport, type H245TransportOwner } from './h245-transport.ts';
 import { type IncomingSignal, type OutgoingSignal, readSignal } from './signal.ts';
 import { writeSignal } from './signal-write.ts';
 import type { H323Address, H323Failure } from './types.ts';

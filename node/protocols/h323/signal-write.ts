@@ -2,12 +2,12 @@
 // dedicated connection, and its messages declare that.
 
 import { unreachable } from '../../base/assert.ts';
+import { isWildcard, toAliases, toTransport } from './addresses.ts';
 import { type H323MessageBody, H323UserInformation, type Setup } from './codec/h225.ts';
 import { H225_PROTOCOL } from './codec/h225-common.ts';
+import { encodePer } from './codec/per/codec.ts';
 import { encodeQ931, Q931_TYPE, type Q931Message } from './codec/q931.ts';
 import { LAYER_1, type PartyNumber, TRANSFER } from './codec/q931-elements.ts';
-import { encodePer } from './codec/per/codec.ts';
-import { isWildcard, toAliases, toTransport } from './addresses.ts';
 import type { CallIdentity, TerminalContext } from './core.ts';
 import { CHANNEL_BITS_PER_SECOND, type OutgoingSignal } from './signal.ts';
 import type { H323Address, H323Alias } from './types.ts';

@@ -2,11 +2,11 @@
 // elements and thirteen body types; here each field has one name. The Q.931 type identifies a message even if its
 // user-user element cannot be decoded, so such a ReleaseComplete still releases the call.
 
+import { fromAliases, fromTransport, parseAlias } from './addresses.ts';
 import { type Facility, type H323MessageBody, H323UserInformation, type Setup } from './codec/h225.ts';
+import { choiceName, decodePer } from './codec/per/codec.ts';
 import { decodeQ931, Q931_TYPE, type Q931Message } from './codec/q931.ts';
 import type { PartyNumber } from './codec/q931-elements.ts';
-import { choiceName, decodePer } from './codec/per/codec.ts';
-import { fromAliases, fromTransport, parseAlias } from './addresses.ts';
 import type { H323Destination } from './core.ts';
 import type { H323Address, H323Alias } from './types.ts';
 

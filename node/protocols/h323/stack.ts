@@ -1,9 +1,9 @@
 // Creates an H.323 stack, which holds the state shared by its terminals, and defines the default timers and limits.
 
 import { TimerWheel } from '../../base/timer-wheel.ts';
+import { endpointTypeOf } from './addresses.ts';
 import { EndpointType } from './codec/h225-common.ts';
 import { constantPer } from './codec/per/codec.ts';
-import { endpointTypeOf } from './addresses.ts';
 import type { H323Core, StackCall, TimerTarget } from './core.ts';
 import { NodeTcp } from './tcp.ts';
 import { StackTerminal } from './terminal.ts';

@@ -3,8 +3,8 @@
 // else.
 
 import { assert } from '../../base/assert.ts';
-import type { EndpointType } from './codec/h225-common.ts';
 import { isWildcard } from './addresses.ts';
+import type { EndpointType } from './codec/h225-common.ts';
 import { TpktConnection, type TpktConnectionOwner } from './connection.ts';
 import type { H323Core, StackCall, TerminalContext } from './core.ts';
 import { AnsweringCall } from './incoming-call.ts';

@@ -5,9 +5,9 @@ import type { Trace, TraceDirection, TraceMessage } from '../../base/trace.ts';
 import { H323UserInformation } from './codec/h225.ts';
 import { MultimediaSystemControlMessage } from './codec/h245.ts';
 import { OpenLogicalChannel } from './codec/h245-channels.ts';
+import { decodePer } from './codec/per/codec.ts';
 import { decodeQ931, Q931_TYPE } from './codec/q931.ts';
 import { RasMessage } from './codec/ras.ts';
-import { decodePer } from './codec/per/codec.ts';
 
 type Content = Pick<TraceMessage, 'summary' | 'fields' | 'body'>;
 

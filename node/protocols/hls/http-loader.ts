@@ -3,17 +3,17 @@
 
 import type { ReportError } from '../../base/error-fields.ts';
 import { HttpClient } from '../http/client.ts';
-import { describeResponse, requestErrorOf } from '../http/request-error.ts';
 import type { CookieJar } from '../http/cookies.ts';
 import { cookieSecrets } from '../http/excerpt.ts';
 import { REDIRECT_STATUSES } from '../http/redirect.ts';
+import { describeResponse, requestErrorOf } from '../http/request-error.ts';
 import type { ReadThrottle } from '../http/transport/read-throttle.ts';
 import type { HttpTransport } from '../http/transport/transport.ts';
 import type { BodyMemoryBudget, HttpResponse } from '../http/types.ts';
-import { withoutQuery } from './playlist-urls.ts';
-import type { HlsLoader, LoadRequest, LoadResult } from './loader.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
+import type { HlsLoader, LoadRequest, LoadResult } from './loader.ts';
 import type { HlsSeries } from './metrics.ts';
+import { withoutQuery } from './playlist-urls.ts';
 
 export interface HttpLoaderContext {
   readonly transport: HttpTransport;

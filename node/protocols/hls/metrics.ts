@@ -1,8 +1,8 @@
 // Metrics of HLS viewers: quality of experience, and the requests of their players. The series are resolved once per group.
 
+import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 import type { SocketMetrics } from '../http/transport/sockets.ts';
 import type { HttpResponse } from '../http/types.ts';
-import type { MetricDeclaration, Recorder } from '../../stats/stats-types.ts';
 
 export const hlsMetrics = [
   { name: 'hls_first_frame', kind: 'trend', unit: 'ms', help: "startup time: from a viewer's scheduled start to the first frame" },

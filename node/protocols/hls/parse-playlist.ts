@@ -3,7 +3,6 @@
 
 import { parse, setOptions, type types } from 'hls-parser';
 import { excerpt } from '../http/excerpt.ts';
-import { OPEN_URI, restoreAttribute, sanitizePlaylist } from './sanitize-playlist.ts';
 import type {
   AlternateRendition,
   ByteRange,
@@ -16,6 +15,7 @@ import type {
   PlaylistVariable,
   VariantStream,
 } from './playlist-types.ts';
+import { OPEN_URI, restoreAttribute, sanitizePlaylist } from './sanitize-playlist.ts';
 
 /** Enough for a day of two-second segments. Parsing more would block the other viewers of the process. */
 const CHARACTERS_MAX = 8 * 1024 * 1024;

@@ -1,29 +1,29 @@
 // A viewer's playback session. It restarts the player after a fatal error, as a user reloads a stuck page, and seeks if
 // the scenario specifies it. The viewers of a group share the HTTP transport, the metrics and the playlist cache.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
+import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
-import { exponentialBackoffMs } from '../../base/backoff.ts';
 import type { Trace } from '../../base/trace.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
-import { type CookieJar, createCookieJar } from '../http/cookies.ts';
-import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
-import { renderFields } from '../http/render.ts';
-import { ReadThrottle } from '../http/transport/read-throttle.ts';
-import { createHttpTransport, type HttpTransport } from '../http/transport/transport.ts';
-import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import { compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import { queryOf } from './playlist-urls.ts';
-import { InterruptibleSleep } from './interruptible-sleep.ts';
+import { type CookieJar, createCookieJar } from '../http/cookies.ts';
+import { renderFields } from '../http/render.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { ReadThrottle } from '../http/transport/read-throttle.ts';
+import { createHttpTransport, type HttpTransport } from '../http/transport/transport.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import { HttpLoader } from './http-loader.ts';
-import { SegmentVerifier, type SegmentVerifierInit } from './segment-verifier.ts';
+import { InterruptibleSleep } from './interruptible-sleep.ts';
 import type { HlsSeries } from './metrics.ts';
 import type { StreamOptions } from './options.ts';
 import { HlsPlayer, type PlayerEnd, type PlayerSink } from './player.ts';
 import { PlaylistCache } from './playlist-cache.ts';
+import { queryOf } from './playlist-urls.ts';
+import { SegmentVerifier, type SegmentVerifierInit } from './segment-verifier.ts';
 
 const RESTART = { distribution: 'fixed', ms: 3000 } as const;
 const RESTART_MS_MAX = 60_000;

@@ -3,15 +3,15 @@
 // a fatal error, or when the viewer leaves. It reports events to its sink and does not depend on HTTP or metrics.
 
 import type { SplitUrl } from '../http/types.ts';
-import { type PlaylistBase, playlistBaseOf, redactedUrl } from './playlist-urls.ts';
+import { type AbrInput, type AbrRule, chooseQuality, isTooSlow } from './abr.ts';
 import { BandwidthEstimator } from './bandwidth-estimator.ts';
-import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
-import type { SegmentVerifier } from './segment-verifier.ts';
+import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
 import { Playback, type PlaybackSink } from './playback.ts';
 import type { AlternateRendition, MediaPlaylist, VariantStream } from './playlist-types.ts';
-import { type AbrInput, type AbrRule, chooseQuality, isTooSlow } from './abr.ts';
+import { type PlaylistBase, playlistBaseOf, redactedUrl } from './playlist-urls.ts';
 import { audioUri, findAlternate, Renditions } from './renditions.ts';
+import type { SegmentVerifier } from './segment-verifier.ts';
 import { type HlsFragment, LAG_TARGETS, type PlaylistUpdate, type RenditionTimeline } from './timeline.ts';
 import { HlsTrack, type TrackConfig, type TrackOwner } from './track.ts';
 

@@ -2,8 +2,8 @@
 // each process parses it once. The oldest entries are evicted, so that playlists with per-viewer signed URLs do not
 // exhaust memory.
 
-import type { Playlist } from './playlist-types.ts';
 import { parsePlaylist } from './parse-playlist.ts';
+import type { Playlist } from './playlist-types.ts';
 
 const CACHE_CHARACTERS_MAX = 8 * 1024 * 1024;
 

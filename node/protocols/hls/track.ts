@@ -2,12 +2,12 @@
 // that wake each other: one reloads the playlist, and the other loads fragments until the forward buffer is full. The
 // player (player.ts) selects the rendition and combines the tracks.
 
-import type { Clock } from '../../base/clock.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
-import { type PlaylistBase, playlistBaseOf, redactedUrl, resolvePlaylistUri, withoutQuery, withQuery } from './playlist-urls.ts';
-import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
+import type { Clock } from '../../base/clock.ts';
 import { InterruptibleSleep } from './interruptible-sleep.ts';
+import type { HlsLoader, HlsRequestName, LoadResult } from './loader.ts';
 import type { HlsResource, MediaPlaylist, Playlist } from './playlist-types.ts';
+import { type PlaylistBase, playlistBaseOf, redactedUrl, resolvePlaylistUri, withoutQuery, withQuery } from './playlist-urls.ts';
 import { type HlsFragment, type PlaylistUpdate, RenditionTimeline } from './timeline.ts';
 
 export interface TrackConfig {

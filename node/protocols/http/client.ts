@@ -4,12 +4,12 @@
 // clients in a worker share their methods.
 
 import { assert } from '../../base/assert.ts';
-import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import { type ExchangeOwner, HttpExchange } from './exchange.ts';
 import { redirectedRequest } from './redirect.ts';
-import type { ReadThrottle } from './transport/read-throttle.ts';
 import { traceRequest, traceResponse } from './trace.ts';
+import { type EndpointConnections, emptyEndpointConnections } from './transport/connections.ts';
+import type { ReadThrottle } from './transport/read-throttle.ts';
 import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, RequestObserver } from './types.ts';
 

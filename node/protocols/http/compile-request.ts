@@ -2,15 +2,15 @@
 // patterns and metric series. At run time, a request without variables needs no string processing.
 
 import type { AuthOptions, CallOptions } from '../../plan/http-call-schema.ts';
-import { urlEscape } from '../../plan/template-filters.ts';
 import type { StatusRange } from '../../plan/option-schemas.ts';
 import { compileTemplate, joinTemplates, type Template } from '../../plan/template.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import { compileBody, compileForm, type FileReader } from './request-body.ts';
-import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
-import { ResponseDescriptions } from './request-error.ts';
 import { authorizationOf, type DigestLogin, digestLoginOf } from './auth.ts';
+import { compileCapture, compileCheck, type ResponseCapture, type ResponseCheck } from './checks.ts';
 import { RecentMaxLatency } from './recent-max-latency.ts';
+import { compileBody, compileForm, type FileReader } from './request-body.ts';
+import { ResponseDescriptions } from './request-error.ts';
 import type { HttpRequest, HttpResponse, HttpSendOptions, RequestBody, SplitUrl } from './types.ts';
 import { splitUrl, withUrlCredentials } from './url.ts';
 

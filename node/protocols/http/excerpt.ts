@@ -4,8 +4,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { maskCredentials, secretFieldValues, secretValuesOf } from '../../base/secrets.ts';
-import { bodyStart } from './response-body.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
+import { bodyStart } from './response-body.ts';
 import type { HttpRequest, HttpResponse } from './types.ts';
 
 /** How much of a body is kept and searched for credentials. */

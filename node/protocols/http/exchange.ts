@@ -7,8 +7,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '../../base/clock.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
-import { type BodyText, bodyText } from './response-body.ts';
 import { EXCERPT_SOURCE_BYTES } from './excerpt.ts';
+import { type BodyText, bodyText } from './response-body.ts';
 import type { BodyMemoryBudget, HttpRequest, HttpResponse, HttpSendOptions, RequestEnd } from './types.ts';
 
 /** Maximum body bytes kept. The rest of a longer body is only counted. */

@@ -2,20 +2,20 @@
 // the checks, and stores the captures for later requests. Target failures are reported to the endpoint's context and
 // returned as an outcome, never thrown.
 
-import type { ReportError } from '../../base/error-fields.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
+import type { ReportError } from '../../base/error-fields.ts';
 import type { Rng } from '../../base/rng.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
 import { isStatusIn } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
-import type { CompiledRequest } from './compile-request.ts';
+import { DigestAuthenticator } from './auth.ts';
 import { type CheckedResponse, lazyJson } from './checks.ts';
 import { HttpClient } from './client.ts';
-import { requestErrorOf } from './request-error.ts';
+import type { CompiledRequest } from './compile-request.ts';
 import type { CookieJar } from './cookies.ts';
 import { cookieSecrets } from './excerpt.ts';
-import { DigestAuthenticator } from './auth.ts';
 import { renderRequest } from './render.ts';
+import { requestErrorOf } from './request-error.ts';
 import { retryAfterMs } from './retry-after.ts';
 import type { HttpTransport } from './transport/transport.ts';
 import type { HttpRequest, HttpResponse, Redirection, RequestObserver } from './types.ts';

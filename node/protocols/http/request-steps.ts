@@ -2,8 +2,8 @@
 // ends the sequence, because later requests depend on earlier ones. Loops and failure handling exist only in the
 // journeys of the `http` type.
 
-import type { Clock } from '../../base/clock.ts';
 import type { EndpointContext } from '../../api/endpoint.ts';
+import type { Clock } from '../../base/clock.ts';
 import { drawThinkMs, type ThinkTime } from '../../plan/option-schemas.ts';
 import type { CompiledRequest } from './compile-request.ts';
 import type { HttpSession } from './http-session.ts';

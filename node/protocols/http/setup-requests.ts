@@ -3,8 +3,8 @@
 import type { z } from 'zod';
 import type { hookCallSchema } from '../../plan/http-call-schema.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import type { FileReader } from './request-body.ts';
 import { compileRequest, type RequestMetrics } from './compile-request.ts';
+import type { FileReader } from './request-body.ts';
 import type { RequestStep } from './request-steps.ts';
 
 export type SetupRequestOptions = z.output<typeof hookCallSchema>;

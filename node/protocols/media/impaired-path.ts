@@ -2,8 +2,8 @@
 // delivered when due. The receiver gets the due time instead of the actual time, so the generator's scheduling does not
 // affect its measurements.
 
-import type { DelayedPacketSink, DelayLine, DueTime } from './delay-line.ts';
 import type { ImpairedDirection } from '../../api/impaired-direction.ts';
+import type { DelayedPacketSink, DelayLine, DueTime } from './delay-line.ts';
 import { CELL_BYTES_MAX, NO_ROOM } from './packet-cells.ts';
 import { PacketScratch } from './packet-scratch.ts';
 

@@ -3,8 +3,8 @@
 // skipped and counted instead of sent in a burst; they consume timestamps but no sequence numbers, so the receiver sees
 // no loss. The pacer does no I/O: time is passed in, and packets go to a callback.
 
-import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
 import { IndexedTimerWheel } from './engine/wheel.ts';
+import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
 
 /**
  * The pacer catches up after a shorter stall, as a phone's operating system would. Catching up after a longer one would

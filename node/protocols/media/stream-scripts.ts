@@ -2,8 +2,8 @@
 // for each codec that may be negotiated. The caller reads the files, and errors name the file concerned.
 
 import type { Problem, Result } from '../../base/errors.ts';
-import type { SdpCodec } from './sdp/sdp.ts';
 import { PAYLOAD_BYTES_MAX, type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond, WIRE_OVERHEAD_BYTES } from './packet-script.ts';
+import type { SdpCodec } from './sdp/sdp.ts';
 import { patternScript, profileScript, videoScript } from './sources.ts';
 import { framesScript, pcapScript, type ScriptResult, wavScript } from './sources-files.ts';
 import type { AudioCodec, AudioOptions, StreamOptions, VideoCodec, VideoOptions } from './stream-options.ts';

@@ -2,19 +2,19 @@
 // out-of-dialog requests. Closing it drops all of these at once.
 
 import { assert } from '../../base/assert.ts';
-import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import { sdpOf } from './body.ts';
 import type { BaseSipCall } from './call.ts';
+import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import type { SipCore, StackAgent } from './core.ts';
 import { calleeDialog } from './dialog.ts';
 import { AgentIdentity } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';
+import { sendOutOfDialogRequest } from './out-of-dialog-request.ts';
 import { SipDialingCall } from './outgoing-call.ts';
 import type { SipPort } from './path.ts';
 import { AgentRegistration } from './registration.ts';
-import type { ServerTransaction } from './transaction/server-transactions.ts';
 import { negotiateSessionTimer } from './session-timer.ts';
-import { sendOutOfDialogRequest } from './out-of-dialog-request.ts';
+import type { ServerTransaction } from './transaction/server-transactions.ts';
 import type {
   InviteInit,
   SipOutgoingCall as OutgoingCallFace,

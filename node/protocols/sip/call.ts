@@ -4,20 +4,16 @@
 // call setup. A call has a single entry in the stack's timer wheel, set to the earliest of its deadlines by `wakeAtMs`.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
 import { parseSipRetryAfter } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest, type SipResponse } from './codec/message.ts';
-import { SDP_TYPE, sdpHeaders, sdpOf } from './body.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { SipCore, SipStackCall } from './core.ts';
 import { contactUri, type SipDialog } from './dialog.ts';
 import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
-import { NEVER } from './transaction/machine.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
-import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
 import { headerLine, requestText } from './request-text.ts';
-import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
 import {
   createSipSessionTimer,
   negotiateSessionTimer,
@@ -28,6 +24,10 @@ import {
   sessionTimerLines,
   sessionTimerOfResponse,
 } from './session-timer.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { NEVER } from './transaction/machine.ts';
+import { type Retransmission, retransmissionWakeAtMs, start2xxRetransmission, stepRetransmission } from './transaction/retransmission.ts';
+import type { ServerTransaction, ServerTransactionOwner } from './transaction/server-transactions.ts';
 import { transmit, withPath } from './transmit.ts';
 import type { NoResponseCause, PeerOffer, SessionTimerOptions, SipCall, SipCallEvent, SipEventListener } from './types.ts';
 

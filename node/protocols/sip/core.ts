@@ -4,12 +4,12 @@
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { TimerWheel, TimerWheelItem } from '../../base/timer-wheel.ts';
 import type { SipHeader, SipRequest } from './codec/message.ts';
-import type { ClientTransactions } from './transaction/client-transactions.ts';
-import type { DestinationResolver } from './transport/destinations.ts';
 import type { SipDialog } from './dialog.ts';
 import type { SipIdGenerator } from './ids.ts';
 import type { SipPath, SipPort } from './path.ts';
+import type { ClientTransactions } from './transaction/client-transactions.ts';
 import type { ServerTransaction, ServerTransactions } from './transaction/server-transactions.ts';
+import type { DestinationResolver } from './transport/destinations.ts';
 import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './types.ts';
 
 export interface SipStackCall extends TimerWheelItem {

@@ -4,10 +4,10 @@
 
 import { formatRAck, numberHeader } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { callerDialog, type SipDialog } from './dialog.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { type SipHop, transmit } from './transmit.ts';
 
 interface EarlyDialog {

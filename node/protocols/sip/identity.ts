@@ -1,17 +1,17 @@
 // A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
 // constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
 
+import { SDP_TYPE } from './body.ts';
 import { formatAddress } from './codec/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from './codec/message.ts';
 import { bracketed } from './codec/text.ts';
-import { SDP_TYPE } from './body.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { SipCore } from './core.ts';
 import { AgentCredentials } from './credentials.ts';
 import { callerDialog } from './dialog.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPort } from './path.ts';
 import { headerLines, requestText } from './request-text.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { transmit, transmitStatelessly } from './transmit.ts';
 import type { SipAgentInit } from './types.ts';
 

@@ -2,12 +2,12 @@
 // response that RFC 3261 specifies (8.2, 9.2, 12.2.2). An unmatched response or ACK is only counted.
 
 import { isIP } from 'node:net';
+import { MULTIPART_TYPE, SDP_TYPE } from './body.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipParseFailure, type SipRequest } from './codec/message.ts';
 import { requestProblem, type ServerCapabilities } from './codec/request-check.ts';
 import { parseUri } from './codec/uri.ts';
 import { isMisrouted, responseTarget } from './codec/via.ts';
 import { writeResponse } from './codec/write.ts';
-import { MULTIPART_TYPE, SDP_TYPE } from './body.ts';
 import type { SipCore, StackAgent } from './core.ts';
 import { SUPPORTED_SIP_METHODS } from './identity.ts';
 import { SipAnsweringCall } from './incoming-call.ts';

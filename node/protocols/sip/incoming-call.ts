@@ -2,18 +2,23 @@
 // once, and is established when the ACK arrives. A reliable provisional response delays further ringing and the answer
 // until its PRACK arrives.
 
+import { sdpHeaders, sdpOf } from './body.ts';
+import { BaseSipCall } from './call.ts';
 import { addressHeader, headerValues, parseRAck } from './codec/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from './codec/message.ts';
 import { reasonPhrase } from './codec/reasons.ts';
-import { sdpHeaders, sdpOf } from './body.ts';
-import { BaseSipCall } from './call.ts';
 import type { SipDialog } from './dialog.ts';
 import { sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
-import { NEVER } from './transaction/machine.ts';
-import { type Retransmission, retransmissionWakeAtMs, startProvisionalRetransmission, stepRetransmission } from './transaction/retransmission.ts';
-import type { ServerTransaction } from './transaction/server-transactions.ts';
 import type { SessionTimerDecision } from './session-timer.ts';
+import { NEVER } from './transaction/machine.ts';
+import {
+  type Retransmission,
+  retransmissionWakeAtMs,
+  startProvisionalRetransmission,
+  stepRetransmission,
+} from './transaction/retransmission.ts';
+import type { ServerTransaction } from './transaction/server-transactions.ts';
 import type { HeaderPair, SipIncomingCall as IncomingCallFace, SipEventListener } from './types.ts';
 
 interface ProvisionalResponse {

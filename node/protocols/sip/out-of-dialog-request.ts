@@ -1,12 +1,12 @@
 // Sends one out-of-dialog request (RFC 3261, 8.1), such as OPTIONS or MESSAGE, and answers any digest challenge.
 
-import type { SipResponse } from './codec/message.ts';
 import { SDP_TYPE } from './body.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
+import type { SipResponse } from './codec/message.ts';
 import { noResponseFailure } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLines } from './request-text.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { type SipHop, transmit } from './transmit.ts';
 import type { SipRequestInit } from './types.ts';
 

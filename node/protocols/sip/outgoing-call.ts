@@ -3,23 +3,23 @@
 // dialog, and those from other forks get an ACK and a BYE (13.2.2.4). A CANCEL is sent as early as allowed.
 
 import { isIP } from 'node:net';
+import { SDP_TYPE, sdpOf } from './body.ts';
+import { BaseSipCall } from './call.ts';
 import { contactsOf } from './codec/headers.ts';
 import { headerOf, type SipResponse } from './codec/message.ts';
 import { unbracketed } from './codec/text.ts';
 import { parseUri } from './codec/uri.ts';
-import { SDP_TYPE, sdpOf } from './body.ts';
-import { BaseSipCall } from './call.ts';
-import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { SipCore } from './core.ts';
 import { derivedRequest } from './derived-request.ts';
 import { callerDialog, contactUri, type SipDialog } from './dialog.ts';
 import { EarlyDialogs } from './early-dialogs.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
-import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
 import { newRequest } from './outgoing-request.ts';
 import { headerLine, headerLines } from './request-text.ts';
 import { sessionTimerLines, sessionTimerOfResponse } from './session-timer.ts';
+import type { SipOutgoingRequest } from './transaction/client-transactions.ts';
+import { NEVER, transactionTimeoutMs } from './transaction/machine.ts';
 import { type SipHop, transmit } from './transmit.ts';
 import type { InviteInit, NoResponseCause, SipOutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 

@@ -7,14 +7,14 @@ import { contactsOf, numberHeader } from './codec/headers.ts';
 import type { SipResponse } from './codec/message.ts';
 import { parseUri } from './codec/uri.ts';
 import { isSameUri } from './codec/uri-compare.ts';
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { PathBinding } from './core.ts';
 import { noResponseFailure, responseFailure, sipCauseOf } from './failure.ts';
 import type { AgentIdentity } from './identity.ts';
-import { startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
 import { newRequest } from './outgoing-request.ts';
 import type { SipPath } from './path.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import { type SipHop, transmit } from './transmit.ts';
+import { startKeepAlive, stopKeepAlive } from './transport/keep-alive.ts';
 import type { NoResponseCause, SipFailure, SipRegisterInit, SipRegistration } from './types.ts';
 
 const REFRESH_FRACTION = 0.8;

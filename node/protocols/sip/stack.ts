@@ -2,18 +2,18 @@
 
 import { TimerWheel } from '../../base/timer-wheel.ts';
 import { Agent } from './agent.ts';
-import { ClientTransactions } from './transaction/client-transactions.ts';
 import type { SipCore, SipStackCall } from './core.ts';
-import { createDestinationResolver } from './transport/destinations.ts';
 import { createSipIdGenerator } from './ids.ts';
 import { dispatchSipMessage, handleMalformedMessage } from './inbound.ts';
-import { defaultTimers } from './transaction/machine.ts';
 import type { SipPort, SipPortEvents } from './path.ts';
+import { ClientTransactions } from './transaction/client-transactions.ts';
+import { defaultTimers } from './transaction/machine.ts';
 import { ServerTransactions } from './transaction/server-transactions.ts';
 import { SipConnectionPool } from './transport/connection-pool.ts';
+import { createDestinationResolver } from './transport/destinations.ts';
 import { StreamPort } from './transport/stream-port.ts';
-import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
 import { UdpPort } from './transport/udp-port.ts';
+import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts';
 
 const defaultLimits: SipLimits = {
   // A transaction lingers for 32 s after it ends and then uses about 520 bytes. At 10,000 calls per second, 640,000 linger.

@@ -1,10 +1,10 @@
 // Sends a request: resolves the path to the next hop, builds the text with a new branch, and starts the transaction.
 // The owner is never called back synchronously. Requests over 1300 bytes use TCP if that is enabled (RFC 3261, 18.1.1).
 
-import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { SipCore } from './core.ts';
 import type { SipPath, SipPort } from './path.ts';
 import { type RequestAddressing, requestText } from './request-text.ts';
+import type { ClientTransactionOwner, SipOutgoingRequest } from './transaction/client-transactions.ts';
 import type { NoResponseCause } from './types.ts';
 
 export interface SipHop extends RequestAddressing {

@@ -2,9 +2,9 @@
 // the periodic tasks. All work happens when the scheduler runs it or when a packet arrives.
 
 import type { Clock } from '../../base/clock.ts';
-import { RtcpSession } from '../media/rtcp-session.ts';
 import { parseRtcp, type ReportBlock } from '../media/codec/rtcp.ts';
 import { readFeedback } from '../media/codec/rtcp-feedback.ts';
+import { RtcpSession } from '../media/rtcp-session.ts';
 import { NACK_DELAY_MS } from './nack-tracker.ts';
 import { type NegotiatedMedia, RTC_MEDIA_KINDS } from './negotiation.ts';
 import { MediaPublisher, type MediaPublisherInit } from './publisher.ts';

@@ -2,9 +2,9 @@
 // negotiated result. A participant sends at most one audio and one video track, each on the first m-line that accepts
 // it, and receives on any number of m-lines. The functions are pure; sdp-webrtc.ts handles the text.
 
+import { type ExtensionIds, NO_EXTENSIONS } from '../media/codec/rtp-extensions.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
 import type { RtcVideoCodec } from '../media/codec/video/types.ts';
-import { type ExtensionIds, NO_EXTENSIONS } from '../media/codec/rtp-extensions.ts';
 import type { RtcCodec, RtcSection, RtcSource } from '../media/sdp/sdp-webrtc.ts';
 import type { PublishProfile, RtcMediaKind } from './types.ts';
 

@@ -6,6 +6,7 @@ import { networkCause } from '../../base/network-cause.ts';
 import type { Trace, TraceEvent } from '../../base/trace.ts';
 import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../media/sdp/sdp-webrtc.ts';
 import type { DataChannel, LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from './link/types.ts';
+import { MediaSession } from './media-session.ts';
 import {
   answerSections,
   isRtcMediaKind,
@@ -19,7 +20,6 @@ import {
 import type { PublishPreferences } from './publisher.ts';
 import type { PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
-import { MediaSession } from './media-session.ts';
 import type { PairQuality, Peer, PeerInit } from './types.ts';
 
 const EARLY_CANDIDATES_MAX = 100;

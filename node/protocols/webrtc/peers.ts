@@ -2,8 +2,8 @@
 // scheduler. The first group creates these and the last one closes them. They are keyed by the worker's clock, because
 // tests run several workers in one process.
 
-import type { Clock } from '../../base/clock.ts';
 import type { GroupContext } from '../../api/endpoint.ts';
+import type { Clock } from '../../base/clock.ts';
 import { createUdpNetwork } from '../media/udp/network.ts';
 import { createLinks } from './link/links.ts';
 import { type PeerComponents, PeerConnection } from './peer.ts';

@@ -5,7 +5,6 @@
 import type { Rng } from '../../base/rng.ts';
 import type { ReportBlock, SenderReport } from '../media/codec/rtcp.ts';
 import type { FeedbackListener } from '../media/codec/rtcp-feedback.ts';
-import { VideoEncoding } from './video-encoding.ts';
 import { GccEstimator } from './bandwidth-estimator.ts';
 import type { WebrtcLink } from './link/types.ts';
 import { AUDIO_FRAME_MS, Microphone } from './microphone.ts';
@@ -14,6 +13,7 @@ import { LocalSource, RtpSender } from './rtp-sender.ts';
 import { onGrid, type PeerScheduler } from './scheduler.ts';
 import type { PeerSeries } from './series.ts';
 import type { PublishProfile, RtcMediaKind, VideoLayer } from './types.ts';
+import { VideoEncoding } from './video-encoding.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 /** An upper layer pauses if it would get less than this fraction of its bitrate. The lowest layer always gets the minimum. */

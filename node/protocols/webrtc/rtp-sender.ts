@@ -2,11 +2,11 @@
 // numbers, and remembers send times so that the peer's feedback can drive the bandwidth estimate. A packet is built in
 // the buffer that all links share: `begin`, any further extensions, `payloadAt`, and then `send`.
 
-import { senderReport } from '../media/rtcp-session.ts';
 import { unwrap16, write16, write24, write32 } from '../../base/binary/big-endian.ts';
 import type { SenderReport } from '../media/codec/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../media/codec/rtp.ts';
 import { ONE_BYTE_PROFILE, SEND_TIME_UNITS_PER_MS, TWO_BYTE_PROFILE } from '../media/codec/rtp-extensions.ts';
+import { senderReport } from '../media/rtcp-session.ts';
 import type { GccEstimator } from './bandwidth-estimator.ts';
 import type { WebrtcLink } from './link/types.ts';
 import { ID_CHARACTERS_MAX, type SendParameters } from './negotiation.ts';

@@ -2,9 +2,9 @@
 // scheduler also tracks whether the generator kept up. It does no I/O, and time is passed in.
 
 import { LATENESS_P95_MS_MAX } from '../media/engine/engine.ts';
+import { IndexedTimerWheel } from '../media/engine/wheel.ts';
 import { SKIP_MS } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
-import { IndexedTimerWheel } from '../media/engine/wheel.ts';
 
 /** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
 const GRID_MS = 5;

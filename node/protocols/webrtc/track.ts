@@ -1,19 +1,19 @@
 // One received track: a publisher's audio or video on one m-line, from one SSRC at a time. It requests retransmissions
 // and keyframes as a browser does, and records the quality of each interval. subscriber.ts assigns the packets.
 
-import { mosOf, outageMos } from '../media/emodel.ts';
-import { RtcpSession } from '../media/rtcp-session.ts';
 import { read16, read32 } from '../../base/binary/big-endian.ts';
-import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
-import type { RtcVideoCodec, VideoPayloadFormat } from '../media/codec/video/types.ts';
 import type { ReportBlock } from '../media/codec/rtcp.ts';
 import { writeFir, writeNacks, writePli } from '../media/codec/rtcp-feedback.ts';
+import { VIDEO_PAYLOAD_FORMATS } from '../media/codec/video/formats.ts';
+import type { RtcVideoCodec, VideoPayloadFormat } from '../media/codec/video/types.ts';
+import { mosOf, outageMos } from '../media/emodel.ts';
+import { RtcpSession } from '../media/rtcp-session.ts';
 import type { RtcCodec } from '../media/sdp/sdp-webrtc.ts';
 import { NackTracker, NOT_NEW } from './nack-tracker.ts';
 import type { ReceiveParameters } from './negotiation.ts';
 import type { RtcpSender } from './rtcp-sender.ts';
-import { NO_PAYLOAD, NOT_KEY_FRAME, VideoPlayback, type VideoPlaybackListener } from './video-playback.ts';
 import { addRatio, type PeerKindSeries, type PeerSeries } from './series.ts';
+import { NO_PAYLOAD, NOT_KEY_FRAME, VideoPlayback, type VideoPlaybackListener } from './video-playback.ts';
 import { videoScore } from './video-score.ts';
 
 /** How long to wait for a missing packet, with and without retransmission. */

@@ -1,8 +1,8 @@
 // Tracks the worst publisher-subscriber pairs of one group in one worker. A pair is reported to the node only when it
 // enters the list or gets worse, so most seconds report none. The report's worst-pairs.ts defines the ranking.
 
-import { type PairSummary, rankPair, seriesOfPair } from '../../stats/worst-pairs.ts';
 import type { Series } from '../../stats/stats-types.ts';
+import { type PairSummary, rankPair, seriesOfPair } from '../../stats/worst-pairs.ts';
 import type { PairQuality } from './types.ts';
 
 /** Publisher names come from the target, so their length is limited. */

@@ -3,10 +3,10 @@
 // message.padding. The two numeric ones are unquoted in JSON.
 
 import { getAtJsonPath, type JsonPath, jsonText, parseJsonPath } from '../../base/json-path.ts';
-import { RecentMaxLatency } from '../http/recent-max-latency.ts';
-import { urlEscape } from '../../plan/template-filters.ts';
 import type { ThinkTime } from '../../plan/option-schemas.ts';
 import { compileJsonTemplate, compileTemplate, type Template, type TemplateValues } from '../../plan/template.ts';
+import { urlEscape } from '../../plan/template-filters.ts';
+import { RecentMaxLatency } from '../http/recent-max-latency.ts';
 import type { IncomingWebSocketMessage } from './incoming.ts';
 import type { MessageCondition, MessagePayload, WebSocketConnectionOptions, WebSocketSessionOptions } from './options.ts';
 import { withProtocol } from './protocols.ts';

@@ -5,11 +5,11 @@
 import type { TimerEntry } from '../../base/clock.ts';
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
+import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import { type CookieFields, type CookieJar, withCookies } from '../http/cookies.ts';
 import { renderFields } from '../http/render.ts';
 import type { SplitUrl } from '../http/types.ts';
 import { splitUrl } from '../http/url.ts';
-import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import {
   type ConnectFailure,
   pendingText,

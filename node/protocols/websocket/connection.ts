@@ -10,8 +10,8 @@ import { networkCause, networkDetail, networkFields } from '../../base/network-c
 import type { Trace } from '../../base/trace.ts';
 import type { CookieFields } from '../http/cookies.ts';
 import { bodySuffix, EXCERPT_SOURCE_BYTES, secretsSent } from '../http/excerpt.ts';
-import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { retryAfterMs } from '../http/retry-after.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { withUrlCredentials } from '../http/url.ts';
 import type { WebSocketConnectionOptions } from './options.ts';
 

@@ -2,8 +2,8 @@
 // source address that has a free port. Errors look like those of Node's own sockets, and descriptors are closed on
 // every error path.
 
-import { type Arena, createArena } from '../media/udp/arena.ts';
 import { type AddressTable, createAddressTable } from '../media/udp/addresses.ts';
+import { type Arena, createArena } from '../media/udp/arena.ts';
 import { type LinuxCalls, socketError } from '../media/udp/linux-calls.ts';
 import {
   AF_INET,

@@ -3,8 +3,8 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { networkDetail } from '../../base/network-cause.ts';
-import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import { requestHead, type UpgradeResponse } from '../http/codec/http1.ts';
+import { splitUrl, withUrlCredentials } from '../http/url.ts';
 import type { ConnectFailure, RejectedHandshake, WebSocketConnectionInit } from './connection.ts';
 
 const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';

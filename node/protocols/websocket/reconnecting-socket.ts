@@ -2,12 +2,17 @@
 // specify, until the endpoint leaves or the attempts are exhausted.
 
 import type { TimerEntry } from '../../base/clock.ts';
-import { type CookieJar, createCookieJar } from '../http/cookies.ts';
 import type { TemplateValues } from '../../plan/template.ts';
+import { type CookieJar, createCookieJar } from '../http/cookies.ts';
+import {
+  ConnectionAttempt,
+  type ConnectionAttemptEnd,
+  type ConnectionAttemptGroup,
+  type ConnectionAttemptOwner,
+} from './connection-attempt.ts';
 import type { ReconnectOptions } from './options.ts';
 import { reconnectWaitMs } from './reconnect.ts';
 import { NO_SLOT, type WebSocketSessionContext } from './session.ts';
-import { ConnectionAttempt, type ConnectionAttemptEnd, type ConnectionAttemptGroup, type ConnectionAttemptOwner } from './connection-attempt.ts';
 
 export interface SocketGroup extends ConnectionAttemptGroup {
   /** Undefined if endpoints do not reconnect. */

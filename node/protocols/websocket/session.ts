@@ -2,18 +2,18 @@
 // message, responses, messages from other endpoints, and pongs. Sending is open-loop, so the schedule does not depend
 // on responses. The session ends when its connection closes or its endpoint leaves, and any waiting loops then exit.
 
+import type { EndpointContext } from '../../api/endpoint.ts';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { getAtJsonPath, type JsonPath, jsonText } from '../../base/json-path.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
 import type { Trace } from '../../base/trace.ts';
-import type { EndpointContext } from '../../api/endpoint.ts';
-import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import { drawThinkMs } from '../../plan/option-schemas.ts';
 import type { TemplateValues } from '../../plan/template.ts';
 import { UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
-import type { DeliveryTracker } from './delivery-tracker.ts';
+import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import type { CompiledMessage, CompiledWebsocket } from './compile.ts';
 import type { WebSocketConnection } from './connection.ts';
+import type { DeliveryTracker } from './delivery-tracker.ts';
 import { GapDetector, type MessageIdParser } from './gap-detector.ts';
 import type { IncomingWebSocketMessage, MessageReader } from './incoming.ts';
 import type { WebsocketSeries } from './metrics.ts';

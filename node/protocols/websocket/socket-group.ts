@@ -2,11 +2,11 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Trace } from '../../base/trace.ts';
-import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import type { Recorder } from '../../stats/stats-types.ts';
-import { DeliveryTracker } from './delivery-tracker.ts';
+import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
 import { compileWebsocket } from './compile.ts';
 import { clientKindFor, connectorFor } from './connect.ts';
+import { DeliveryTracker } from './delivery-tracker.ts';
 import { MessageIdParser } from './gap-detector.ts';
 import { MessageReader } from './incoming.ts';
 import { createWebsocketSeries } from './metrics.ts';

@@ -4,8 +4,8 @@
 
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../../base/clock.ts';
-import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
 import { parseUpgradeResponse, type UpgradeResponse } from '../http/codec/http1.ts';
+import { EXCERPT_SOURCE_BYTES } from '../http/excerpt.ts';
 import {
   CLOSE,
   clientFrame,

@@ -4,8 +4,8 @@
 
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
-import { dial } from '../http/transport/dial.ts';
 import type { ConnectionSettings } from '../http/transport/connection-settings.ts';
+import { dial } from '../http/transport/dial.ts';
 import { CLOSE } from './codec/websocket.ts';
 import {
   CLOSED_EARLY,

@@ -5,13 +5,13 @@
 import { highestNumber, holesUpTo } from '../../base/number-set.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import type { NodeId } from '../../core/messages.ts';
-import type { Aggregate, SeriesTotals } from './aggregate.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createHistogram, type Histogram, mergeHistograms } from '../../stats/histogram.ts';
-import { hasLostPart } from '../schemas/lost-parts.ts';
-import { ALL_GROUPS, peakLevelOf } from './peaks.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { Tags } from '../../stats/stats-types.ts';
+import { hasLostPart } from '../schemas/lost-parts.ts';
+import type { Aggregate, SeriesTotals } from './aggregate.ts';
+import { ALL_GROUPS, peakLevelOf } from './peaks.ts';
 import { addTrendCell, rollupKey } from './timeline.ts';
 
 /**

@@ -7,22 +7,22 @@
 
 import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } from '../../base/number-set.ts';
 import type { NodeId } from '../../core/messages.ts';
-import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { keptSample } from '../../stats/error-sample.ts';
 import { createHistogram, type Histogram, mergeEncoded } from '../../stats/histogram.ts';
-import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
-import { traceRegion, traceSession } from './traces.ts';
 import { isMachineRow } from '../../stats/machine-rows.ts';
 import { isMerged, isMergeMarker } from '../../stats/merged-rows.ts';
-import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
-import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/worst-pairs.ts';
-import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
-import { addToLocations, type LocationAggregates, type LocationRules } from './locations.ts';
-import { addRecent, type RecentRequests } from './recent-requests.ts';
+import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { matchesTags, memoizeKeys, OVERFLOW_TAGS, seriesKey } from '../../stats/series.ts';
 import { isSessionRow, SESSION_ROW } from '../../stats/session-rows.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } from '../../stats/stats-types.ts';
+import { isPairSeries, type PairSummary, rankPairSeries } from '../../stats/worst-pairs.ts';
+import { addToHostTracks, createHostTracks, type HostTracks, isHostSeries } from './host-tracks.ts';
+import { type GeneratorIncident, recordIncidents, STALL_MS_MIN } from './incidents.ts';
+import { addToLocations, type LocationAggregates, type LocationRules } from './locations.ts';
+import { ALL_GROUPS, addPeak, createPeaks, type Peaks } from './peaks.ts';
+import { addRecent, type RecentRequests } from './recent-requests.ts';
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_LIMITS, type Timeline } from './timeline.ts';
+import { traceRegion, traceSession } from './traces.ts';
 
 export const AGGREGATE_LIMITS = {
   /** Maximum number of distinct series in a run. A trend takes 5 to 50 kB. */

@@ -3,8 +3,8 @@
 // doubling the step. Sums are whole thousandths, so the order of windows does not matter.
 
 import { HOST_METRICS, isHostMetric } from '../../stats/metrics/host-metrics.ts';
-import type { HostMetricInfo } from '../schemas/impact-types.ts';
 import type { Series, Tags, Window } from '../../stats/stats-types.ts';
+import type { HostMetricInfo } from '../schemas/impact-types.ts';
 import { TIMELINE_LIMITS } from './timeline.ts';
 
 /** A host has about 25 tracks. Each takes 60 kB in a run of an hour or more. */

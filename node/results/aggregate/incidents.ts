@@ -2,10 +2,10 @@
 // report them for their own second, and this file turns them into report events with a time and a duration.
 
 import type { NodeId } from '../../core/messages.ts';
-import { LOST_PART } from '../schemas/lost-parts.ts';
-import type { Note } from './notes.ts';
 import type { Window } from '../../stats/stats-types.ts';
 import { formatDuration } from '../../stats/units.ts';
+import { LOST_PART } from '../schemas/lost-parts.ts';
+import type { Note } from './notes.ts';
 
 export interface GeneratorIncident {
   readonly node: NodeId;

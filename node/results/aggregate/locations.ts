@@ -4,13 +4,13 @@
 // values beyond VALUES_MAX are combined to limit memory.
 
 import type { NodeId } from '../../core/messages.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { recordedNames } from '../../stats/call-metric-aliases.ts';
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../stats/histogram.ts';
-import type { Infer } from '../schemas/builders.ts';
-import type { locationLatencySchema } from '../schemas/metrics.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { GroupLoad, Series, Tags, TypeMetrics, Window } from '../../stats/stats-types.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
+import type { Infer } from '../schemas/builders.ts';
+import type { locationLatencySchema } from '../schemas/metrics.ts';
 
 export const LOCATION_LABELS = ['vendor', 'region'] as const;
 export type LocationLabel = (typeof LOCATION_LABELS)[number];

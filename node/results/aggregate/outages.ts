@@ -7,8 +7,8 @@
 // length. Seconds without planned load do not count.
 
 import { plannedFromCurve } from '../../plan/planned-load.ts';
-import type { Aggregate } from './aggregate.ts';
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import type { Aggregate } from './aggregate.ts';
 import { addSums, type RequestRules, requestRules } from './request-tally.ts';
 import type { SummaryFacts } from './summary-facts.ts';
 import { type PointCell, rollupKey, type TimelinePoint } from './timeline.ts';

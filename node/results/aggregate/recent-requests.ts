@@ -3,6 +3,8 @@
 // limited to ROWS_MAX requests of SLOTS seconds each; further requests are combined.
 
 import { mergeEncoded, resetHistogram, valueAtPercentile } from '../../stats/histogram.ts';
+import type { Series } from '../../stats/stats-types.ts';
+import type { DashboardView } from '../schemas/summary-types.ts';
 import {
   addSums,
   createRequestTally,
@@ -12,8 +14,6 @@ import {
   requestCount,
   requestName,
 } from './request-tally.ts';
-import type { Series } from '../../stats/stats-types.ts';
-import type { DashboardView } from '../schemas/summary-types.ts';
 
 /** Each request takes up to 10 kB per stored second. */
 const ROWS_MAX = 100;

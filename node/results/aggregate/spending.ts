@@ -2,12 +2,12 @@
 // cost. Any coordinator can sum them, so a cost limit holds even if the launcher is gone. Prices are assigned at launch
 // (bootstrap/prices.ts), because provider bills are hours late; an instance without a price counts as free.
 
-import type { Aggregate, GaugeReading } from './aggregate.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import type { Infer } from '../schemas/builders.ts';
-import type { spendingSchema } from '../schemas/metrics.ts';
 import { seriesKey } from '../../stats/series.ts';
 import type { Series } from '../../stats/stats-types.ts';
+import type { Infer } from '../schemas/builders.ts';
+import type { spendingSchema } from '../schemas/metrics.ts';
+import type { Aggregate, GaugeReading } from './aggregate.ts';
 
 export interface MachinePrice {
   /** Price of the instance and its public address. */

@@ -2,14 +2,14 @@
 // the plan. Times named swarmMs are on the coordinator's clock, and the summary converts them to milliseconds since T0.
 
 import type { MissingWindows } from '../../core/events.ts';
-import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { Injection } from '../../core/fault-injection.ts';
+import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeLossPolicy, ScaleCommand } from '../../plan/plan-types.ts';
+import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
+import type { Threshold } from '../../stats/threshold-syntax.ts';
+import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
-import type { Tags, TypeMetrics } from '../../stats/stats-types.ts';
-import type { ArtifactsSummary, FileSummary, VerdictReason } from '../schemas/summary-types.ts';
-import type { Threshold } from '../../stats/threshold-syntax.ts';
 
 export interface GroupFacts {
   readonly group: string;

@@ -3,8 +3,8 @@
 // windows does not matter.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { meetingsOfRow, mergeMeetingBits, SESSION_ROW } from '../../stats/session-rows.ts';
 import type { Series, SeriesData, Window } from '../../stats/stats-types.ts';
 import { addCell, pointAt, rollupKey, type Timeline } from './timeline.ts';

@@ -2,11 +2,11 @@
 // are, and that every window belongs to this run. A coordinator knows these only up to its position in the log. A
 // checkpointed aggregate can therefore replace its windows only if the run's final facts confirm every assumption.
 
+import type { Window } from '../../stats/stats-types.ts';
 import { type Aggregate, type AggregateInit, hasStaleClaims } from '../aggregate/aggregate.ts';
-import type { AnalysisPeriod } from '../schemas/analysis-types.ts';
 import { isHostSeries } from '../aggregate/host-tracks.ts';
 import { LOCATION_LABELS, type LocationRules } from '../aggregate/locations.ts';
-import type { Window } from '../../stats/stats-types.ts';
+import type { AnalysisPeriod } from '../schemas/analysis-types.ts';
 
 /** The facts of a run that determine how its windows are aggregated. */
 export interface AggregationFacts {

@@ -2,22 +2,22 @@
 // covers the time from T0 to the end of the load. Data outside that range comes from swarm formation or from a wrong
 // clock.
 
-import { selectMetric } from '../aggregate/aggregate-query.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
-import { hasGapsOnSurvivors } from '../summary/missing-load.ts';
-import { latencyMetrics } from '../aggregate/locations.ts';
-import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
-import type { MetricSummary, Summary } from '../schemas/summary-types.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { latencyMetrics } from '../aggregate/locations.ts';
 import { ALL_GROUPS } from '../aggregate/timeline-merged.ts';
+import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reproduction } from '../schemas/analysis-types.ts';
+import type { MetricSummary, Summary } from '../schemas/summary-types.ts';
+import { hasGapsOnSurvivors } from '../summary/missing-load.ts';
+import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
 import { heatColumns, type PlannedAt, type TimelineRange, timelineKeys, timelineReport } from '../summary/timeline-report.ts';
-import { changesOf, markersOf } from './changes.ts';
 import type { RequestMedians } from './change-requests.ts';
+import { changesOf, markersOf } from './changes.ts';
 import { failuresOf, generatorSeriesOf, taintedPeriodsOf, type WindowDetails } from './details.ts';
 import { meetingsOf } from './meetings.ts';
 import { hasClockProblems, missingOf, type RunForAnalysis } from './missing.ts';
 import { qualityOf } from './quality.ts';
-import type { Analysis, Marker, MetricSourceData, PercentileDistribution, Reproduction } from '../schemas/analysis-types.ts';
 
 export interface AnalyzedRun extends RunForAnalysis {
   /** Reads the stored curve of planned load; null if none was stored. */

@@ -1,10 +1,10 @@
 // Finds the events to show next to a change: the run's own events, and the corners of the planned load curve
 // (Douglas-Peucker simplification). An event is only reported as near in time, not as the cause.
 
-import type { TimelineReport } from '../schemas/summary-types.ts';
 import { formatCount } from '../../stats/units.ts';
-import type { ChangeDetectionInput } from './change-series.ts';
 import type { Marker } from '../schemas/analysis-types.ts';
+import type { TimelineReport } from '../schemas/summary-types.ts';
+import type { ChangeDetectionInput } from './change-series.ts';
 
 /** A curve with more corners is a wave or random arrivals, and some corner would be near every change. */
 const CORNERS_MAX = 40;

@@ -3,11 +3,11 @@
 // windows are read, and abandoned in a large run.
 
 import { valueAtPercentile } from '../../stats/histogram.ts';
-import { requestName, requestRules } from '../aggregate/request-tally.ts';
 import type { TypeMetrics, Window } from '../../stats/stats-types.ts';
-import type { TimelineMetric, TimelineReport } from '../schemas/summary-types.ts';
+import { requestName, requestRules } from '../aggregate/request-tally.ts';
 import { addToTimeline, compactTimeline, createTimeline, type Timeline } from '../aggregate/timeline.ts';
 import { readTrend } from '../aggregate/timeline-merged.ts';
+import type { TimelineMetric, TimelineReport } from '../schemas/summary-types.ts';
 
 /** Each request costs one histogram per timeline point. The first requests that appear are the ones tracked. */
 export const REQUESTS_WATCHED_MAX = 50;

@@ -4,9 +4,9 @@
 
 import { betterDirectionOf } from '../../stats/direction.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { LevelShift } from '../schemas/analysis-types.ts';
 import type { MetricSummary, Summary, TimelineMetric, TimelineReport } from '../schemas/summary-types.ts';
 import type { RequestMedians } from './change-requests.ts';
-import type { LevelShift } from '../schemas/analysis-types.ts';
 
 type Column = readonly (number | null)[];
 type Group = TimelineReport['groups'][number];

@@ -3,7 +3,11 @@
 // shifts them back; it is reported once, for the series that changed most.
 
 import { mean, median } from '../../stats/numbers.ts';
+import type { LevelShift, Marker } from '../schemas/analysis-types.ts';
 import type { TimelineReport } from '../schemas/summary-types.ts';
+import { eventMarkers, nearestMarker } from './change-markers.ts';
+import { type ChangePoint, findLevelShifts } from './change-points.ts';
+import type { RequestMedians } from './change-requests.ts';
 import {
   type ChangeDetectionInput,
   DIFFERENCE_MIN,
@@ -12,10 +16,6 @@ import {
   type WatchedSeries,
   watchedSeriesOf,
 } from './change-series.ts';
-import { eventMarkers, nearestMarker } from './change-markers.ts';
-import type { RequestMedians } from './change-requests.ts';
-import { type ChangePoint, findLevelShifts } from './change-points.ts';
-import type { LevelShift, Marker } from '../schemas/analysis-types.ts';
 
 export { markersOf } from './change-markers.ts';
 

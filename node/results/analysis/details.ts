@@ -2,12 +2,12 @@
 // and meetings with errors or poor media, and the generator's health per second. It uses only sums, extremes and
 // unions, so the order of windows does not matter.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
 import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../../stats/session-rows.ts';
 import type { GeneratorHealth, MetricUnit, Series, Window } from '../../stats/stats-types.ts';
-import type { Summary } from '../schemas/summary-types.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { ExternalSeries, FailureRow, Failures, TaintedPeriod } from '../schemas/analysis-types.ts';
+import type { Summary } from '../schemas/summary-types.ts';
 
 export interface WindowDetails {
   readonly errorsByNode: Map<string, { target: number; generator: number }>;

@@ -2,12 +2,12 @@
 // (version 1.3) with one tag for each trend and group. The caller supplies the compression function.
 
 import { csvField } from '../../base/csv-field.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { encodeHistogram, joinBytes, UNITS_PER_VALUE } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { mergedTrend } from '../aggregate/timeline-merged.ts';
+import type { Analysis } from '../schemas/analysis-types.ts';
 import { timelineKeys } from '../summary/timeline-report.ts';
 import type { AnalyzedRun } from './analyze.ts';
-import type { Analysis } from '../schemas/analysis-types.ts';
 
 const STATISTICS = ['perS', 'p50', 'p95', 'p99', 'max', 'share', 'level'] as const;
 type Columns = { readonly metric: string; readonly group: string } & Partial<

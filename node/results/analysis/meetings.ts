@@ -3,10 +3,10 @@
 // record which error affected a meeting (session-rows.ts), so the causes shown are those of its groups at that time.
 
 import { type MeetingBits, POOR_SCORE_BELOW } from '../../stats/session-rows.ts';
+import type { MeetingAnalysis, MeetingRow, PoorMedia } from '../schemas/analysis-types.ts';
 import type { Summary, TimelineReport } from '../schemas/summary-types.ts';
 import { clustersOf, lowestKey, nodeNamesOf, type WindowDetails } from './details.ts';
 import { SCORING_INTERVAL_MS } from './quality.ts';
-import type { MeetingAnalysis, MeetingRow, PoorMedia } from '../schemas/analysis-types.ts';
 
 const WORST_MAX = 10;
 const SPANS_MAX = 20;

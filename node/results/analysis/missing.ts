@@ -3,11 +3,11 @@
 // gaps.
 
 import { highestNumber } from '../../base/number-set.ts';
-import { type Aggregate, hasWindow } from '../aggregate/aggregate.ts';
 import type { Window } from '../../stats/stats-types.ts';
-import type { IntegritySummary, Summary } from '../schemas/summary-types.ts';
 import { formatBytes, formatDuration, plural } from '../../stats/units.ts';
+import { type Aggregate, hasWindow } from '../aggregate/aggregate.ts';
 import type { MissingData } from '../schemas/analysis-types.ts';
+import type { IntegritySummary, Summary } from '../schemas/summary-types.ts';
 
 export interface DataProblems {
   /** Bytes that belong to no valid record. */

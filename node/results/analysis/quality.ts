@@ -4,10 +4,10 @@
 
 import { UNITS_PER_VALUE } from '../../stats/histogram.ts';
 import { sum } from '../../stats/numbers.ts';
-import type { MetricSummary } from '../schemas/summary-types.ts';
 import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate, readTrend } from '../aggregate/timeline-merged.ts';
 import type { ExternalSeries } from '../schemas/analysis-types.ts';
+import type { MetricSummary } from '../schemas/summary-types.ts';
 
 /** A score covers this much time before it was recorded. */
 export const SCORING_INTERVAL_MS = 5000;

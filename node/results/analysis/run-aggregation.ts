@@ -3,12 +3,12 @@
 // the aggregate's rules it is plain data, so that it can be saved as a checkpoint: it has no functions, no classes, and
 // no Uint8Array that is modified in place.
 
+import type { Window } from '../../stats/stats-types.ts';
 import { type Aggregate, hasWon } from '../aggregate/aggregate.ts';
-import { addWindowDetails, createWindowDetails, type WindowDetails } from './details.ts';
-import { createDataProblems, type DataProblems, recordWindowTimes } from './missing.ts';
 import type { AnalysisPeriod } from '../schemas/analysis-types.ts';
 import { type AggregatePreconditions, createPreconditions, recordLoadTimes, recordRules } from './aggregate-preconditions.ts';
-import type { Window } from '../../stats/stats-types.ts';
+import { addWindowDetails, createWindowDetails, type WindowDetails } from './details.ts';
+import { createDataProblems, type DataProblems, recordWindowTimes } from './missing.ts';
 
 export type OnWindow = (node: string, window: Window) => void;
 

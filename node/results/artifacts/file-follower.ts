@@ -5,12 +5,12 @@
 
 import { type FileHandle, open, readdir, rm } from 'node:fs/promises';
 import { join, relative, sep } from 'node:path';
+import { createGcTrigger } from '../../base/gc-trigger.ts';
 import type { Ledger, SealedSegment } from './ledger.ts';
 import type { Pacer } from './pacer.ts';
-import { openSegment } from './segment-writer.ts';
 import { bytesDue, isRotatedFile, type RotationRules, type SegmentCompression, segmentKey } from './rotation.ts';
+import { openSegment } from './segment-writer.ts';
 import { createFollowedFiles, type FollowedFile } from './sources.ts';
-import { createGcTrigger } from '../../base/gc-trigger.ts';
 
 export interface FileFollowerInit {
   readonly folder: string;

@@ -2,8 +2,8 @@
 // applies to their sum. Bytes are reserved in small chunks before they are sent, so the limit holds over any 100 ms and
 // not only on average.
 
-import { consumeBytes, createBitRateBucket } from './token-bucket.ts';
 import { type ArtifactClock, abortableDelay } from './store.ts';
+import { consumeBytes, createBitRateBucket } from './token-bucket.ts';
 
 export interface Pacer {
   /** Resolves when the bytes may be sent, or when `signal` aborts. */

@@ -4,8 +4,8 @@
 // manifest. A partial segment left by a crash is salvaged at the next start (collector.ts).
 
 import type { HashedFile } from './files.ts';
-import { type OpenSegment, openSegment } from './segment-writer.ts';
 import type { RotationRules, SegmentCompression } from './rotation.ts';
+import { type OpenSegment, openSegment } from './segment-writer.ts';
 
 export interface ArtifactSinkInit {
   readonly rules: RotationRules;

@@ -3,16 +3,16 @@
 // in proportion to its overlap.
 
 import type { NodeId } from '../../core/messages.ts';
-import { type Aggregate, addWindowToAggregate, createAggregate } from '../aggregate/aggregate.ts';
-import { selectMetric } from '../aggregate/aggregate-query.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { sum } from '../../stats/numbers.ts';
-import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../aggregate/request-tally.ts';
 import type { MetricDeclaration, RequestRows, Window } from '../../stats/stats-types.ts';
-import { evaluateThresholds } from '../summary/threshold-eval.ts';
 import { satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
+import { type Aggregate, addWindowToAggregate, createAggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import { addSums, type RequestRules, type RequestSums, requestCount, requestName } from '../aggregate/request-tally.ts';
+import { evaluateThresholds } from '../summary/threshold-eval.ts';
 import type { EvaluatedThreshold, SwarmSecond } from './types.ts';
 
 export interface NodeWindow {

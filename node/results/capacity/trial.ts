@@ -3,9 +3,9 @@
 // is held longer if it must be confirmed, if it failed during warm-up, or if a rate is within sampling noise of its
 // limit.
 
-import { proportionEstimate } from '../compare/sampling-error.ts';
 import { mean } from '../../stats/numbers.ts';
 import { formatMeasured, formatNumber } from '../../stats/units.ts';
+import { proportionEstimate } from '../compare/sampling-error.ts';
 import { driftOf } from './steady-state.ts';
 import type { EvaluatedThreshold, LoadChange, SearchConfig, SearchPorts, SearchStep, SearchStepOutcome, SwarmSecond } from './types.ts';
 

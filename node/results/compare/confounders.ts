@@ -2,10 +2,10 @@
 // or were measured by a generator that lagged in one run. Such a difference is reported as "cannot tell", with the
 // reason as a note. Budgets ignore confounders.
 
-import type { StatisticEstimate } from './sampling-error.ts';
+import { formatMs } from '../../stats/units.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { LATENESS_KEY, type RunProfile, SINGLE_MOMENT, statisticKey } from './profile.ts';
-import { formatMs } from '../../stats/units.ts';
+import type { StatisticEstimate } from './sampling-error.ts';
 
 interface Side {
   readonly figure: StatisticEstimate;

@@ -4,15 +4,15 @@
 // samples, or a run was stopped, tainted or received no responses.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
+import { formatCount, formatPercent } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
+import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
 import type { Budget } from './budget.ts';
-import { exactEstimate, type StatisticEstimate } from './sampling-error.ts';
-import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
 import type { ConfidenceInterval } from './interval.ts';
 import { requestSubject, statisticKey } from './profile.ts';
-import type { MetricUnit, TypeMetrics } from '../../stats/stats-types.ts';
-import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
-import { formatCount, formatPercent } from '../../stats/units.ts';
+import { exactEstimate, type StatisticEstimate } from './sampling-error.ts';
+import { budgetEstimates, failureRateEstimate, latencyEstimate } from './statistics.ts';
 
 export interface BudgetResult {
   /** The selector, such as `http_req_duration{group:shop}`, or a request name with its statistic. */

@@ -5,9 +5,9 @@
 //
 // The method is deterministic. It cannot detect an effect on a whole run, such as a different machine.
 
-import { STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
-import { standardError } from './autocorrelation.ts';
 import { median } from '../../stats/numbers.ts';
+import { standardError } from './autocorrelation.ts';
+import { STANDARD_ERRORS, type StatisticEstimate } from './sampling-error.ts';
 import { criticalT, NORMAL_DEGREES } from './student.ts';
 
 export interface BlockEstimate extends StatisticEstimate {

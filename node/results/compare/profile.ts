@@ -5,6 +5,21 @@
 // time of the load.
 
 import {
+  createHistogram,
+  forEachCount,
+  type Histogram,
+  mergeHistograms,
+  UNITS_PER_VALUE,
+  valueAtPercentile,
+} from '../../stats/histogram.ts';
+import { sum } from '../../stats/numbers.ts';
+import { seriesLabel } from '../../stats/series.ts';
+import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
+import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
+import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
+import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
+import type { BlockEstimate } from './interval.ts';
+import {
   countEstimate,
   exactEstimate,
   histogramPoints,
@@ -13,14 +28,6 @@ import {
   proportionEstimate,
   type StatisticEstimate,
 } from './sampling-error.ts';
-import type { BlockEstimate } from './interval.ts';
-import { createHistogram, forEachCount, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import { sum } from '../../stats/numbers.ts';
-import { addSums, createRequestTally, type RequestTally, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
-import { seriesLabel } from '../../stats/series.ts';
-import type { Series, SeriesData, TypeMetrics, Window } from '../../stats/stats-types.ts';
-import type { RequestSummary, Summary } from '../schemas/summary-types.ts';
-import { addToTimeline, addTrendCell, createTimeline, rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 
 /** This number is part of the baseline format. */
 export const PROFILE_BLOCKS = 24;

@@ -3,8 +3,17 @@
 // statistics together (Bonferroni), so a run with many requests has no more false positives than one with few. Without
 // windows, the intervals come from sampling-error.ts.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
+import { type BetterDirection, betterDirectionOf } from '../../stats/direction.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { sum } from '../../stats/numbers.ts';
+import { seriesLabel } from '../../stats/series.ts';
+import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { confounderNotes, confounderOf } from './confounders.ts';
+import { type BudgetsInit, IGNORED_MS, IGNORED_RATE, incompletenessOf } from './evaluate.ts';
+import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
+import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
   exactEstimate,
@@ -13,16 +22,7 @@ import {
   proportionEstimate,
   type StatisticEstimate,
 } from './sampling-error.ts';
-import { confounderNotes, confounderOf } from './confounders.ts';
 import { failureRateEstimate, latencyEstimate } from './statistics.ts';
-import { type ConfidenceInterval, confidenceIntervalOf, confidenceOf } from './interval.ts';
-import { type BudgetsInit, IGNORED_MS, IGNORED_RATE, incompletenessOf } from './evaluate.ts';
-import { type RunProfile, requestSubject, statisticKey } from './profile.ts';
-import { type BetterDirection, betterDirectionOf } from '../../stats/direction.ts';
-import { sum } from '../../stats/numbers.ts';
-import { seriesLabel } from '../../stats/series.ts';
-import type { MetricUnit } from '../../stats/stats-types.ts';
-import type { MetricSummary, RequestSummary, Summary } from '../schemas/summary-types.ts';
 
 export interface ComparedRun {
   /** The run's name as the user gave it. */

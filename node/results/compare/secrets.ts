@@ -1,7 +1,7 @@
 // Removes secrets from a run before it is compared, so that two runs with different keys have the same request names.
 
-import type { ComparedRun } from './runs.ts';
 import { createRunRedactor, redactStrings } from '../summary/secrets.ts';
+import type { ComparedRun } from './runs.ts';
 
 export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
   const hide = createRunRedactor(run.summary, secrets);

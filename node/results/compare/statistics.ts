@@ -5,11 +5,20 @@
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
+import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
+import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
+import { matchesTags, seriesLabel } from '../../stats/series.ts';
+import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
+import { type Aggregation, checkExpression, type MetricSelector } from '../../stats/threshold-syntax.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
-import { BUILTIN_METRICS, DERIVED_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
+import { requestRules } from '../aggregate/request-tally.ts';
+import type { MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
+import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metrics.ts';
 import type { Budget } from './budget.ts';
+import { requestSubject, statisticKey } from './profile.ts';
 import {
   countEstimate,
   exactEstimate,
@@ -21,15 +30,6 @@ import {
   proportionEstimate,
   type StatisticEstimate,
 } from './sampling-error.ts';
-import { requestSubject, statisticKey } from './profile.ts';
-import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
-import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
-import { requestRules } from '../aggregate/request-tally.ts';
-import { matchesTags, seriesLabel } from '../../stats/series.ts';
-import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
-import { metricValuesOf, UNCATEGORIZED_METRICS } from '../summary/summary-metrics.ts';
-import type { MetricValues, RequestSummary, Summary } from '../schemas/summary-types.ts';
-import { type Aggregation, checkExpression, type MetricSelector } from '../../stats/threshold-syntax.ts';
 
 const REQUEST_POINTS = ({ p50, p95, p99, max }: RequestSummary): PercentilePoints | null =>
   p50 === null || p95 === null || p99 === null || max === null

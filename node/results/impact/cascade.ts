@@ -3,10 +3,10 @@
 // stops reporting.
 
 import { type HostTrack, type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, sortedTracks } from '../aggregate/host-tracks.ts';
-import type { NormalRangeRule } from './normal-range.ts';
-import { deviationOf, findingsOf, type ObservationPeriod } from './deviations.ts';
-import { type ImpactSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
 import type { CascadeStep } from '../schemas/impact-types.ts';
+import { deviationOf, findingsOf, type ObservationPeriod } from './deviations.ts';
+import type { NormalRangeRule } from './normal-range.ts';
+import { type ImpactSignal, type LoadedPoint, NORMAL_RANGE_RULES } from './signals.ts';
 
 const STEPS_MAX = 30;
 

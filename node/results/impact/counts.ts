@@ -4,8 +4,8 @@
 import { createHistogram, type Histogram, valueAtPercentile } from '../../stats/histogram.ts';
 import { mergeMeetingBits, SESSION_ROW } from '../../stats/session-rows.ts';
 import { addTrendCell, rollupKey, type Timeline } from '../aggregate/timeline.ts';
-import { countOfAll, errorKeys, type LoadedPoint } from './signals.ts';
 import type { Impact, SessionImpact } from '../schemas/impact-types.ts';
+import { countOfAll, errorKeys, type LoadedPoint } from './signals.ts';
 
 const MEETINGS_NAMED_MAX = 50;
 

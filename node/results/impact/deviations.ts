@@ -1,9 +1,9 @@
 // Attributes damage to a fault if it begins during the fault, soon after it, or soon after other damage from it. This
 // is correlation in time only; it cannot establish a cause.
 
+import type { Deviation } from '../schemas/impact-types.ts';
 import { type DamageEpisode, episodesOf, type NormalRange, normalRangeOf, worstOf } from './normal-range.ts';
 import type { ImpactSignal } from './signals.ts';
-import type { Deviation } from '../schemas/impact-types.ts';
 
 /** Media quality is scored every five seconds, and endpoints that reconnect at the same time cause a second wave. */
 const LATE_MS = 10_000;

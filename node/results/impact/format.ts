@@ -1,9 +1,9 @@
 // Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
 // Names come from users and hosts, so renderers must clean or escape them.
 
-import type { Summary } from '../schemas/summary-types.ts';
 import { formatClock, formatCount, formatDuration, formatMs, formatValue, plural, truncatedList } from '../../stats/units.ts';
 import type { AffectedSet, Deviation, HostSummary, Impact, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
+import type { Summary } from '../schemas/summary-types.ts';
 
 const NAMES_SHOWN = 6;
 const DAMAGES_SHOWN = 3;

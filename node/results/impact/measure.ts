@@ -3,13 +3,15 @@
 // overlapping.
 
 import type { Injection } from '../../core/fault-injection.ts';
-import type { Aggregate } from '../aggregate/aggregate.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Histogram } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey } from '../aggregate/timeline.ts';
-import { BEFORE_MIN } from './normal-range.ts';
+import { regionScope } from '../aggregate/traces.ts';
+import type { AffectedSet, Impact } from '../schemas/impact-types.ts';
 import { cascadeOf, hostSignals } from './cascade.ts';
+import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
 import {
   type DamageFinding,
   deviationOf,
@@ -21,7 +23,7 @@ import {
   type TimeSpan,
   WINDOW_MS,
 } from './deviations.ts';
-import { countErrors, meetingImpactOf, sessionImpactOf } from './counts.ts';
+import { BEFORE_MIN } from './normal-range.ts';
 import {
   activityKeysOf,
   countAt,
@@ -32,8 +34,6 @@ import {
   loadedPointsOf,
   regionSignals,
 } from './signals.ts';
-import { regionScope } from '../aggregate/traces.ts';
-import type { AffectedSet, Impact } from '../schemas/impact-types.ts';
 
 const NORMAL_MS_MIN = 3000;
 /** Number of later faults at whose start a recovery is checked, before falling back to the end of the load. */

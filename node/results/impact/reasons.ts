@@ -5,8 +5,8 @@
 import type { NodeId } from '../../core/messages.ts';
 import type { Outage } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
-import { type TimeSpan, WINDOW_MS } from './deviations.ts';
 import type { FaultsSummary, InjectionSummary } from '../schemas/impact-types.ts';
+import { type TimeSpan, WINDOW_MS } from './deviations.ts';
 import { formatNameList, injectionName, searchText } from './format.ts';
 
 export type FaultCode =

@@ -1,12 +1,12 @@
 // Provides the samples for thresholds on fault metrics. A duration that never ended has no value and exceeds every limit.
 
-import type { SelectedValues } from '../aggregate/aggregate-query.ts';
-import { FAULT_METRIC } from '../../stats/metrics/fault-metrics.ts';
 import { createHistogram, mergeHistograms, recordInHistogram } from '../../stats/histogram.ts';
+import { FAULT_METRIC } from '../../stats/metrics/fault-metrics.ts';
 import { matchesTags } from '../../stats/series.ts';
 import type { MetricSelector } from '../../stats/threshold-syntax.ts';
-import type { MeasuredInjection } from './measure.ts';
+import type { SelectedValues } from '../aggregate/aggregate-query.ts';
 import type { Impact } from '../schemas/impact-types.ts';
+import type { MeasuredInjection } from './measure.ts';
 
 export type FaultSamples = SelectedValues | { readonly kind: 'unknown' | 'endless'; readonly why: string };
 

@@ -3,19 +3,19 @@
 // keeps. Metrics are classified by their declaration and name, so a new endpoint type needs no change here.
 
 import { CONNECTION_CUT } from '../../base/network-cause.ts';
-import type { Aggregate } from '../aggregate/aggregate.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import { overloadedPoints } from '../aggregate/outages.ts';
-import { latencyMetrics } from '../aggregate/locations.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { SESSION_ROW } from '../../stats/session-rows.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { latencyMetrics } from '../aggregate/locations.ts';
+import { overloadedPoints } from '../aggregate/outages.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
 import { rollupKey, type Timeline, type TimelinePoint } from '../aggregate/timeline.ts';
 import { mergedRate, mergedTrend } from '../aggregate/timeline-merged.ts';
-import type { NormalRangeRule, SignalSample } from './normal-range.ts';
 import { CUTS, regionScope } from '../aggregate/traces.ts';
 import type { EndpointDeviation } from '../schemas/impact-types.ts';
+import type { NormalRangeRule, SignalSample } from './normal-range.ts';
 
 export interface ImpactSignal {
   readonly figure: string;

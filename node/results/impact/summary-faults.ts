@@ -2,9 +2,9 @@
 
 import type { Injection } from '../../core/fault-injection.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
-import { IMPACT_METHOD } from './normal-range.ts';
-import type { MeasuredInjection } from './measure.ts';
 import type { FaultsSummary, InjectionSummary, SearchFinding, SearchRound } from '../schemas/impact-types.ts';
+import type { MeasuredInjection } from './measure.ts';
+import { IMPACT_METHOD } from './normal-range.ts';
 
 function injectionSummary(play: Injection, measured: MeasuredInjection | undefined, t0Ms: number): InjectionSummary {
   const { name, type, text, isByHand, round, skipped, settled } = play;

@@ -3,17 +3,17 @@
 // soon after their cause. Problems are listed only while they exist.
 
 import type { NodeId } from '../../core/messages.ts';
+import { valueAtPercentile } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import type { TypeMetrics } from '../../stats/stats-types.ts';
+import { formatCount, plural, truncatedList } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { LEVEL_STALE_MS, liveLoad, type RecentValues, readRecent, selectMetric } from '../aggregate/aggregate-query.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { valueAtPercentile } from '../../stats/histogram.ts';
-import { recentQuality } from './recent-quality.ts';
 import { recentRequests, trackRecentRequests } from '../aggregate/recent-requests.ts';
 import { requestRules } from '../aggregate/request-tally.ts';
 import { type Spending, withProjectedCost } from '../aggregate/spending.ts';
-import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { type DashboardAlert, type DashboardGroup, type DashboardView, RECENT_S, type ThresholdResult } from '../schemas/summary-types.ts';
-import { formatCount, plural, truncatedList } from '../../stats/units.ts';
+import { recentQuality } from './recent-quality.ts';
 
 const CAUSES_SHOWN = 4;
 const NODES_SHOWN = 4;

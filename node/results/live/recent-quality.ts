@@ -1,12 +1,12 @@
 // Media and streaming quality over the last seconds, by endpoint type, for the live view.
 
+import { createHistogram, mergeHistograms } from '../../stats/histogram.ts';
+import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { readRecent } from '../aggregate/aggregate-query.ts';
-import { createHistogram, mergeHistograms } from '../../stats/histogram.ts';
-import { isQualityMetric, qualityValues } from '../summary/quality-metrics.ts';
-import type { MetricDeclaration, TypeMetrics } from '../../stats/stats-types.ts';
-import { metricValuesOf } from '../summary/summary-metrics.ts';
 import { type MetricValues, RECENT_S, type TypeQuality } from '../schemas/summary-types.ts';
+import { isQualityMetric, qualityValues } from '../summary/quality-metrics.ts';
+import { metricValuesOf } from '../summary/summary-metrics.ts';
 
 function recentValues(aggregate: Aggregate, { name, kind }: MetricDeclaration, groups: readonly string[]): MetricValues | null {
   const histogram = createHistogram();

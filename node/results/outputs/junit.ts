@@ -2,10 +2,10 @@
 // for the run itself that covers all other failures. A comparison has one test case for each budget.
 
 import { ok } from '../../base/errors.ts';
+import { formatMeasured, formatValue } from '../../stats/units.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../compare/evaluate.ts';
 import { unhealedFaults } from '../impact/format.ts';
 import type { Summary, ThresholdResult } from '../schemas/summary-types.ts';
-import { formatMeasured, formatValue } from '../../stats/units.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 

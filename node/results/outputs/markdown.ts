@@ -1,20 +1,20 @@
 // `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
 // thresholds, faults and requests. For a comparison it has the budgets, the differences and the requests of both runs.
 
-import { sanitizeLine } from '../../base/sanitize-text.ts';
 import { ok } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/sanitize-text.ts';
+import { formatDuration } from '../../stats/units.ts';
 import { type BudgetVerdict, budgetSentence } from '../compare/evaluate.ts';
 import type { RunComparisonResult } from '../compare/runs.ts';
-import { mainReasonOf } from '../summary/main-reason.ts';
 import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../impact/format.ts';
-import type { Summary } from '../schemas/summary-types.ts';
-import { formatDuration } from '../../stats/units.ts';
 import { requestComparison } from '../render/view/comparison.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../render/view/differences.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../render/view/faults.ts';
 import { overallRequests, requestTable } from '../render/view/requests.ts';
 import { thresholdTable } from '../render/view/run.ts';
 import { documentTable, isNumeric, type Table, type TableCell } from '../render/view/table.ts';
+import type { Summary } from '../schemas/summary-types.ts';
+import { mainReasonOf } from '../summary/main-reason.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 

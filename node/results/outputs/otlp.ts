@@ -4,8 +4,8 @@
 
 import { ok } from '../../base/errors.ts';
 import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
-import { otlpMetrics, otlpRejection } from './codec/otlp-metrics.ts';
 import { outputUrl, parseOutputHeaders } from './address.ts';
+import { otlpMetrics, otlpRejection } from './codec/otlp-metrics.ts';
 import type { OutputType } from './output.ts';
 import { createBatchSender } from './sender.ts';
 

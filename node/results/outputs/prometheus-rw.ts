@@ -2,8 +2,8 @@
 // Thanos, VictoriaMetrics or a hosted service). Headers come from QUILT_OUT_HEADERS.
 
 import { ok } from '../../base/errors.ts';
-import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from './codec/remote-write.ts';
 import { outputUrl, parseOutputHeaders } from './address.ts';
+import { REMOTE_WRITE_HEADERS, remoteWriteBodies } from './codec/remote-write.ts';
 import type { OutputType } from './output.ts';
 import { createBatchSender } from './sender.ts';
 

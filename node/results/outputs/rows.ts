@@ -3,13 +3,13 @@
 // counts; a counter row has the increase. Sums over all rows equal the totals of the run, but percentiles cannot be
 // added up.
 
-import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { createHistogram, mergeEncoded, releaseHistogram, valueAtPercentile } from '../../stats/histogram.ts';
 import { isMachineRow } from '../../stats/machine-rows.ts';
 import { isAdditive, isMerged, isMergeMarker } from '../../stats/merged-rows.ts';
-import { isPairSeries } from '../../stats/worst-pairs.ts';
+import { isLoadLevel, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { isSessionRow } from '../../stats/session-rows.ts';
 import type { Series, SeriesData, Window } from '../../stats/stats-types.ts';
+import { isPairSeries } from '../../stats/worst-pairs.ts';
 import type { MergedWindow } from './output.ts';
 
 export interface OutputRow {

@@ -5,7 +5,6 @@
 import { z } from 'zod';
 import { EXIT, type ExitCode, type ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
-import { TAINT_CAUSE_NAMES } from './taint-causes.ts';
 import { count, labels, ms, named, nullable, numbers, rows, schemaOf, text, texts, wallMs } from './builders.ts';
 import { faultsSummarySchema, hostSummarySchema } from './impact.ts';
 import { metricSummarySchema, spendingSchema, thresholdResultSchema } from './metrics.ts';
@@ -20,6 +19,7 @@ import {
   requestsSummarySchema,
   webrtcSummarySchema,
 } from './summary-sections.ts';
+import { TAINT_CAUSE_NAMES } from './taint-causes.ts';
 
 const endReasonSchema = schemaOf<EndReason>()(
   'EndReason',

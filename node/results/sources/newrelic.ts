@@ -3,9 +3,9 @@
 // query. The NRQL is sent as a GraphQL variable, so it needs no escaping.
 
 import { z } from 'zod';
-import { serverTimeMsOf, validateSourceAddress } from './shared/source-request.ts';
-import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
 import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
+import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
+import { serverTimeMsOf, validateSourceAddress } from './shared/source-request.ts';
 
 const REGIONS = new Map([
   ['us', 'https://api.newrelic.com/graphql'],

@@ -5,9 +5,9 @@
 import { MACHINE_ROW } from '../../stats/machine-rows.ts';
 import type { MetricUnit, Window } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
+import type { WindowSource } from './metric.ts';
 import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, withFewerSteps } from './shared/min-max-series.ts';
 import { READING_LIMITS } from './shared/reading-builder.ts';
-import type { WindowSource } from './metric.ts';
 
 /** With more than `nodes` nodes, each series is limited to `stepsMax` steps. 700 nodes then take 12 MB instead of 41. */
 const LARGE_SWARM = { nodes: 200, stepsMax: 60 } as const;

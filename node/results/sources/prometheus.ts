@@ -5,9 +5,9 @@
 
 import { z } from 'zod';
 import { median } from '../../stats/numbers.ts';
-import { urlBelow, validateSourceAddress } from './shared/source-request.ts';
-import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
 import { type PullContext, type PulledSource, queriesOf, type SourceContext, type SourceQuery } from './metric.ts';
+import { NO_DATA_MESSAGE } from './shared/reading-builder.ts';
+import { urlBelow, validateSourceAddress } from './shared/source-request.ts';
 
 /** At about 35 bytes per point, the response for 400 hosts stays within the size limit. */
 const POINTS_MAX = 1000;

@@ -1,11 +1,11 @@
 // Builds the summary note on broadcast messages: how much of the audience received them, the delay, and the accuracy of
 // that delay when sender and receiver are on different machines.
 
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { formatPercent, formatValue } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { selectMetric } from '../aggregate/aggregate-query.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { metricValuesOf } from './summary-metrics.ts';
-import { formatPercent, formatValue } from '../../stats/units.ts';
 
 export const AUDIENCE_METRIC = 'ws_audience';
 const SILENCE = 'ws_silence';

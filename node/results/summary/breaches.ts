@@ -3,9 +3,9 @@
 // interruption, so that a value near its limit produces one band instead of many. The effect of thresholds on the run
 // is in lifecycle.ts and verdict.ts.
 
+import { formatMeasured } from '../../stats/units.ts';
 import type { Note } from '../aggregate/notes.ts';
 import type { ThresholdResult } from '../schemas/summary-types.ts';
-import { formatMeasured } from '../../stats/units.ts';
 
 const MET_MS = 5000;
 

@@ -3,9 +3,9 @@
 
 import type { ErrorFields } from '../../base/error-fields.ts';
 import { TLS_CODES } from '../../base/network-cause.ts';
-import { legacyErrorFields } from './legacy-error-fields.ts';
 import type { ErrorCount } from '../../stats/stats-types.ts';
 import { formatCount, plural } from '../../stats/units.ts';
+import { legacyErrorFields } from './legacy-error-fields.ts';
 
 interface DiagnosisText {
   readonly text: string;

@@ -1,9 +1,9 @@
 // The key metrics with which the HTML report and the console begin: request rate, p95 latency and failure rate, followed
 // by media and streaming quality. A metric that was not measured is left out or explained, never shown as zero.
 
-import { qualityValues } from './quality-metrics.ts';
-import { type DashboardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from '../schemas/summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatRate, formatValue } from '../../stats/units.ts';
+import { type DashboardView, RECENT_S, type RequestSummary, type Summary, type TypeQuality } from '../schemas/summary-types.ts';
+import { qualityValues } from './quality-metrics.ts';
 
 export interface KeyMetric {
   readonly label: string;

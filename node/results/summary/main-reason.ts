@@ -1,11 +1,11 @@
 // Chooses the one sentence and hint that close a run's summary. The verdict lists all reasons in order of precedence, but
 // a failed threshold explains little when the target never responded, so the errors are consulted too.
 
-import { diagnoseError, type ErrorDiagnosis, likelyJoinError } from './diagnosis.ts';
-import { legacyReasonCause } from './legacy-error-fields.ts';
+import { formatCount } from '../../stats/units.ts';
 import type { Summary, VerdictReason } from '../schemas/summary-types.ts';
 import { MORE_NODES_ADVICE, TAINT_CAUSES } from '../schemas/taint-causes.ts';
-import { formatCount } from '../../stats/units.ts';
+import { diagnoseError, type ErrorDiagnosis, likelyJoinError } from './diagnosis.ts';
+import { legacyReasonCause } from './legacy-error-fields.ts';
 
 export interface MainReason {
   readonly text: string;

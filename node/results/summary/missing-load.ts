@@ -5,9 +5,9 @@
 
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { WindowGap } from '../aggregate/aggregate-query.ts';
+import type { NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import type { TimeSpan } from '../impact/deviations.ts';
 import { LOST_PART } from '../schemas/lost-parts.ts';
-import type { NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 
 export interface MissingLoad {
   /** Missing fraction of the group's planned endpoint time, from 0 to 1. */

@@ -2,12 +2,12 @@
 // make up the rows (results/aggregate/request-tally.ts). The number of rows is limited because names may come from the target. The
 // remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
 import { createHistogram, type Histogram, mergeHistograms, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
-import type { RequestSummary, RequestsSummary } from '../schemas/summary-types.ts';
 import { plural } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { addSums, type RequestRule, type RequestSums, requestCount, requestName, requestRules } from '../aggregate/request-tally.ts';
+import type { RequestSummary, RequestsSummary } from '../schemas/summary-types.ts';
 
 /** Maximum number of rows in each part of the table, excluding the combined row. */
 export const REQUESTS_MAX = 50;

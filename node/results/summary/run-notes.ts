@@ -2,15 +2,15 @@
 // type flags as a significant fraction of another counter, failed checks that no threshold covers, and redirects that
 // caused a different page to be measured.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
-import { selectMetric } from '../aggregate/aggregate-query.ts';
-import { audienceNotes } from './audience-notes.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
-import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { Threshold } from '../../stats/threshold-syntax.ts';
 import { formatCount, formatPercent } from '../../stats/units.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { selectMetric } from '../aggregate/aggregate-query.ts';
+import type { GroupFacts } from '../aggregate/summary-facts.ts';
+import { audienceNotes } from './audience-notes.ts';
+import { redirectNotes, tagValuesOf } from './redirect-notes.ts';
 
 const FRACTION_MIN = 0.01;
 

@@ -1,8 +1,8 @@
 // Adds the artifact upload status to a finished summary. The last files reach the store only after the swarm has sealed
 // the verdict, so missing artifacts add a note and never change the verdict.
 
-import type { ArtifactsSummary, Summary, VerdictReason } from '../schemas/summary-types.ts';
 import { plural } from '../../stats/units.ts';
+import type { ArtifactsSummary, Summary, VerdictReason } from '../schemas/summary-types.ts';
 
 const CODE = 'artifacts-missing';
 

@@ -1,8 +1,8 @@
 // Builds the summary and timeline data for the hosts that scouts monitored.
 
 import { type HostTracks, meanOfTrack, SCOUT_WINDOWS_TRACK, secondsReported, sortedTracks } from '../aggregate/host-tracks.ts';
-import type { HostColumn, HostSummary } from '../schemas/impact-types.ts';
 import type { SummaryFacts } from '../aggregate/summary-facts.ts';
+import type { HostColumn, HostSummary } from '../schemas/impact-types.ts';
 
 const CHARTED =
   /^(host_(cpu|memory|pressure|cgroup_(cpu|memory)|net_(in|out)|disk_(busy|used)|exporter_(value|count)|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;

@@ -1,10 +1,10 @@
 // Builds the part of the summary that breaks results down by provider and region, from the aggregates of results/aggregate/locations.ts.
 
-import { LOCATION_LABELS, type LocationAggregates, NO_LABEL, OTHER_LOCATION } from '../aggregate/locations.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
+import { LOCATION_LABELS, type LocationAggregates, NO_LABEL, OTHER_LOCATION } from '../aggregate/locations.ts';
 import type { NodeFacts } from '../aggregate/summary-facts.ts';
-import { metricValuesOf } from './summary-metrics.ts';
 import type { LocationSummary } from '../schemas/summary-types.ts';
+import { metricValuesOf } from './summary-metrics.ts';
 
 /** A label value beyond the limit is grouped under "other". */
 const valueIn = (values: ReadonlySet<string>, value: string = NO_LABEL): string => (values.has(value) ? value : OTHER_LOCATION);

@@ -2,13 +2,13 @@
 // other metrics. Each metric is shown in total, and also by group if several groups recorded it. Declared metrics come
 // first, in their declared order.
 
-import type { Aggregate, SeriesTotals } from '../aggregate/aggregate.ts';
-import { type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
-import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import { betterDirectionOf } from '../../stats/direction.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import { isHostSeries } from '../aggregate/host-tracks.ts';
+import { BUILTIN_METRICS, METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration, Tags, TypeMetrics } from '../../stats/stats-types.ts';
+import type { Aggregate, SeriesTotals } from '../aggregate/aggregate.ts';
+import { type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
+import { isHostSeries } from '../aggregate/host-tracks.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from '../schemas/summary-types.ts';
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];

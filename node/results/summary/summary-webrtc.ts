@@ -2,9 +2,9 @@
 // browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
 // verdict.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
 import { createHistogram, mergeHistograms, valueAtPercentile } from '../../stats/histogram.ts';
 import type { MetricUnit } from '../../stats/stats-types.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { GroupFacts } from '../aggregate/summary-facts.ts';
 import type { BrowserComparison, WebrtcSummary } from '../schemas/summary-types.ts';
 

@@ -3,25 +3,16 @@
 // `report` can rebuild it from a run folder.
 
 import type { NodeId } from '../../core/messages.ts';
+import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
 import { gapsOf, selectMetric, taintedRatio, type WindowGap } from '../aggregate/aggregate-query.ts';
-import { noteMetAtEnd } from './breaches.ts';
-import { BUILTIN_METRICS, METRIC, UNANSWERED } from '../../stats/metrics/builtin-metrics.ts';
-import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { incidentEvents } from '../aggregate/incidents.ts';
+import { outagesOf } from '../aggregate/outages.ts';
+import { spendingOf } from '../aggregate/spending.ts';
+import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
 import { measureInjections } from '../impact/measure.ts';
 import { attributeOutage, faultReasons, plannedLossesOf } from '../impact/reasons.ts';
 import { faultsSummary } from '../impact/summary-faults.ts';
-import { incidentEvents } from '../aggregate/incidents.ts';
-import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
-import { scaleCommandsText } from './scale-command-text.ts';
-import { outagesOf } from '../aggregate/outages.ts';
-import { runNotesOf } from './run-notes.ts';
-import { requestsOf } from './request-rows.ts';
-import { spendingOf } from '../aggregate/spending.ts';
-import type { GroupFacts, NodeFacts, SummaryFacts } from '../aggregate/summary-facts.ts';
-import { hostsSummary } from './summary-hosts.ts';
-import { categoriesOf } from './summary-metrics.ts';
-import { locationsSummary } from './summary-locations.ts';
 import {
   type EventSummary,
   type GroupSummary,
@@ -32,8 +23,17 @@ import {
   type Summary,
   type ThresholdResult,
 } from '../schemas/summary-types.ts';
-import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
 import { mostFrequentTaintCause } from '../schemas/taint-causes.ts';
+import { noteMetAtEnd } from './breaches.ts';
+import { diagnosisText, generatorErrorText, likelyJoinError } from './diagnosis.ts';
+import { hasDiedUnderLoad, hasGapsOnSurvivors, missingLoad } from './missing-load.ts';
+import { requestsOf } from './request-rows.ts';
+import { runNotesOf } from './run-notes.ts';
+import { scaleCommandsText } from './scale-command-text.ts';
+import { hostsSummary } from './summary-hosts.ts';
+import { locationsSummary } from './summary-locations.ts';
+import { categoriesOf } from './summary-metrics.ts';
+import { browserNotes, webrtcSummary } from './summary-webrtc.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { computeVerdict, type GroupVerdictFacts } from './verdict.ts';
 

@@ -6,18 +6,18 @@
 // run in progress.
 
 import { unreachable } from '../../base/assert.ts';
-import type { Aggregate } from '../aggregate/aggregate.ts';
-import { mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
 import { metricsNamed, recordedNames } from '../../stats/call-metric-aliases.ts';
-import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
+import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
-import type { MeasuredInjection } from '../impact/measure.ts';
-import { faultSamples } from '../impact/samples.ts';
 import { effectiveLimit } from '../../stats/percent-limit.ts';
 import type { MetricDeclaration, MetricUnit } from '../../stats/stats-types.ts';
-import type { ThresholdResult } from '../schemas/summary-types.ts';
 import { type Aggregation, satisfiesThreshold, type Threshold } from '../../stats/threshold-syntax.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
+import { mergeSeriesTotals, type SelectedValues, selectMetric } from '../aggregate/aggregate-query.ts';
+import type { MeasuredInjection } from '../impact/measure.ts';
+import { faultSamples } from '../impact/samples.ts';
+import type { ThresholdResult } from '../schemas/summary-types.ts';
 
 export interface ThresholdContext {
   /** Time for which the load has run since T0. */

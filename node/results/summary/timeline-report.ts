@@ -1,14 +1,14 @@
 // Builds timeline.json, the time series of a run as columns, which charts and `compare` read. Percentiles are computed
 // from the merged histogram of each point.
 
-import type { Aggregate } from '../aggregate/aggregate.ts';
 import { forEachCount, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from '../../stats/histogram.ts';
-import type { Infer } from '../schemas/builders.ts';
-import type { heatMapSchema } from '../schemas/timeline.ts';
-import { hostColumns } from './summary-hosts.ts';
-import type { TimelineReport } from '../schemas/summary-types.ts';
+import type { Aggregate } from '../aggregate/aggregate.ts';
 import type { PointCell, TimelinePoint } from '../aggregate/timeline.ts';
 import { ALL_GROUPS, causeColumns, mergedRate, readTrend, sharedMetrics } from '../aggregate/timeline-merged.ts';
+import type { Infer } from '../schemas/builders.ts';
+import type { TimelineReport } from '../schemas/summary-types.ts';
+import type { heatMapSchema } from '../schemas/timeline.ts';
+import { hostColumns } from './summary-hosts.ts';
 
 type MetricColumns = TimelineReport['metrics'][number];
 type Points = readonly (TimelinePoint | undefined)[];

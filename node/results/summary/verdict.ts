@@ -9,12 +9,12 @@
 import { EXIT, type ExitName } from '../../base/errors.ts';
 import type { EndReason } from '../../core/messages.ts';
 import type { NodeLossPolicy } from '../../plan/plan-types.ts';
-import type { FaultCode, FaultReasons } from '../impact/reasons.ts';
-import type { MissingLoad } from './missing-load.ts';
+import { formatCount, formatDuration, formatPercent, plural, truncatedList } from '../../stats/units.ts';
 import type { Outage } from '../aggregate/outages.ts';
+import type { FaultCode, FaultReasons } from '../impact/reasons.ts';
 import type { ThresholdResult, Verdict, VerdictReason } from '../schemas/summary-types.ts';
 import { TAINT_CAUSES, type TaintCause } from '../schemas/taint-causes.ts';
-import { formatCount, formatDuration, formatPercent, plural, truncatedList } from '../../stats/units.ts';
+import type { MissingLoad } from './missing-load.ts';
 
 export const VERDICT_LIMITS = {
   /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */

@@ -3,8 +3,8 @@
 // until all are significant. In addition, p-values are Bonferroni-corrected for the number of positions and metrics,
 // and a single run that differs from both neighbors is an outlier, not two steps. Runs are assumed to be independent.
 
-import { estimateNoise } from '../analysis/change-points.ts';
 import { mean } from '../../stats/numbers.ts';
+import { estimateNoise } from '../analysis/change-points.ts';
 import { criticalT, twoTailedPValue } from '../compare/student.ts';
 
 export interface RunStep {

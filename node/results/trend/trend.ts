@@ -3,10 +3,10 @@
 // thresholds are included, because they are what the analysis looks for.
 
 import type { ExitName } from '../../base/errors.ts';
-import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
 import { sum } from '../../stats/numbers.ts';
-import type { Summary } from '../schemas/summary-types.ts';
 import { formatDuration } from '../../stats/units.ts';
+import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/change-series.ts';
+import type { Summary } from '../schemas/summary-types.ts';
 import { fitTrendModel, Z_95 } from './drift.ts';
 import type { ExcludedRun, Trend, TrendChange, TrendDrift, TrendMetric, TrendRun, TrendStep } from './types.ts';
 

@@ -3,11 +3,11 @@
 // cannot prolong it. Its effects end with the worker, so it can never be stuck.
 
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import type { FaultOutcome, FaultTask } from '../../core/fault-injection.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
+import { affectedCallersText, affectedGroups, type ClientFault } from '../../plan/client-fault.ts';
 import type { Fault } from '../../plan/fault-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { affectedCallersText, affectedGroups, type ClientFault } from '../../plan/client-fault.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import { loadFaultTypes } from '../registry/fault-registry.ts';
 import type { WorkerPool } from '../worker-pool/worker-pool.ts';

@@ -2,18 +2,18 @@
 // fault executor. It is idle in a run without faults or scouts. Its fault reports are appended to the log through the
 // core.
 
+import type { FaultOutcome, FaultTask, Injection } from '../../core/fault-injection.ts';
 import type { NodeState } from '../../core/state.ts';
 import { faultLeaseUntilMs, isActing } from '../../core/view.ts';
+import { createFaultAssignments, dueFaultActions } from '../../faults/scheduler/assignments.ts';
+import { DISPATCH_INTERVAL_MS, type DispatcherContext, evaluationInterval, scheduleFaults } from '../../faults/scheduler/dispatcher.ts';
+import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { type FaultState, faultStateOf } from '../../faults/scheduler/fault-state.ts';
 import { exitedOnPurpose, isFaultTarget, peerContextOf, startBlockerOf } from '../../faults/scheduler/host-selection.ts';
-import { DISPATCH_INTERVAL_MS, type DispatcherContext, evaluationInterval, scheduleFaults } from '../../faults/scheduler/dispatcher.ts';
-import { createFaultAssignments, dueFaultActions } from '../../faults/scheduler/assignments.ts';
-import type { FaultExecutor } from '../../faults/scheduler/fault-executor.ts';
 import { injectionEventsOf } from '../../faults/scheduler/injection-events.ts';
 import { injectionsOf } from '../../faults/scheduler/injections.ts';
-import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
-import type { FaultOutcome, FaultTask, Injection } from '../../core/fault-injection.ts';
 import { type FaultMessage, type PreflightReport, truncateForLog, truncateOutcome } from '../../faults/scheduler/log-messages.ts';
+import { evaluateWithoutWindows, type RecentEvaluations, type SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
 import type { FaultSchedule } from '../../plan/fault-types.ts';
 import type { Note } from '../../results/aggregate/notes.ts';
 import type { RuntimeClock } from '../dependencies.ts';

@@ -2,8 +2,8 @@
 // export or a duplicate type is a programming error, and stops the program before anything runs.
 
 import type { EndpointType } from '../../api/endpoint.ts';
-import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { builtTypeNames, filesOf, load, type ScannedModule, scan } from '../../api/registry-scan.ts';
+import { BUILTIN_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 
 /** Sorted by type. */
 export type EndpointRegistry = ReadonlyMap<string, EndpointType<unknown>>;

@@ -1,8 +1,8 @@
 // Registry of the fault types in node/faults (see api/registry-scan.ts). Each file is named after its type, so types are
 // unique. A file that exports a different type is a programming error.
 
-import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 import { type ScannedModule, scan } from '../../api/registry-scan.ts';
+import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
 
 let loaded: Promise<FaultRegistry> | null = null;
 

@@ -1,8 +1,8 @@
 // Registry of the metric sources in node/results/sources (see api/registry-scan.ts). Each file is named after its source, so names
 // are unique. A file that exports a different source is a programming error.
 
-import type { MetricSource, WindowSource } from '../../results/sources/metric.ts';
 import { scan } from '../../api/registry-scan.ts';
+import type { MetricSource, WindowSource } from '../../results/sources/metric.ts';
 
 export async function loadMetricSources(): Promise<MetricSource[]> {
   return (await scan('metrics')).map(({ file, module }) => {

@@ -7,8 +7,8 @@ import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { crc32 } from 'node:zlib';
 import { assert } from '../../base/assert.ts';
-import type { BatchOrigin, WindowBatch } from '../../core/delivery/messages.ts';
 import { decodeBatch, encodeBatch } from '../../core/codec/delivery-codec.ts';
+import type { BatchOrigin, WindowBatch } from '../../core/delivery/messages.ts';
 
 const HEADER_BYTES = 8;
 /** Larger than any batch. Prevents allocating for a corrupt length. */

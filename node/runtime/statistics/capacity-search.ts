@@ -5,6 +5,13 @@
 
 import type { NodeId } from '../../core/messages.ts';
 import type { ScaleCommand } from '../../plan/plan-types.ts';
+import {
+  advanceCpuProfiling,
+  type CpuProfiling,
+  type CpuProfilingPorts,
+  type ProfiledGroup,
+  startCpuProfiling,
+} from '../../results/capacity/cpu-profiling.ts';
 import { advanceSearch, bracketOf, createSearchState, type SearchState } from '../../results/capacity/search.ts';
 import {
   aggregateSecond,
@@ -14,13 +21,6 @@ import {
   type SecondAggregationConfig,
 } from '../../results/capacity/seconds.ts';
 import type { CpuSplit, LoadChange, SearchConfig, SearchEndReason, SearchStep, SwarmSecond } from '../../results/capacity/types.ts';
-import {
-  advanceCpuProfiling,
-  type CpuProfiling,
-  type CpuProfilingPorts,
-  type ProfiledGroup,
-  startCpuProfiling,
-} from '../../results/capacity/cpu-profiling.ts';
 import type { Window } from '../../stats/stats-types.ts';
 
 export interface SearchPlan {

@@ -14,8 +14,8 @@ import { basename, dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { crc32 } from 'node:zlib';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { StoredRunAggregation } from '../../results/analysis/run-aggregation.ts';
 import type { TimelinePoint } from '../../results/aggregate/timeline.ts';
+import type { StoredRunAggregation } from '../../results/analysis/run-aggregation.ts';
 
 // Documented by Node.js, but missing from its type declarations.
 declare module 'v8' {

@@ -17,10 +17,10 @@ import {
   toStoredAggregation,
 } from '../../results/analysis/run-aggregation.ts';
 import type { Window } from '../../stats/stats-types.ts';
-import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import { loadWindowSources } from '../registry/metric-registry.ts';
 import { RUN_FILES, type RunFolder } from '../run-folder.ts';
+import { CHECKPOINT_WINDOWS_MIN, fingerprintOf, writeCheckpoint } from './checkpoint-file.ts';
 
 export interface CheckpointerInit {
   readonly clock: Pick<RuntimeClock, 'nowMs'>;

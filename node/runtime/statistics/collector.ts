@@ -7,15 +7,12 @@ import { assert } from '../../base/assert.ts';
 import type { ExitName } from '../../base/errors.ts';
 import { highestNumber } from '../../base/number-set.ts';
 import { secretValuesOf } from '../../base/secrets.ts';
+import type { NodeWindow, WindowGroup } from '../../core/delivery/merge-windows.ts';
+import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
 import type { MissingWindows } from '../../core/events.ts';
 import type { EndReason, NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate, hasStaleClaims, hasWindow } from '../../results/aggregate/aggregate.ts';
-import type { Analysis } from '../../results/schemas/analysis-types.ts';
-import { dashboardView } from '../../results/live/dashboard-view.ts';
-import { createBreaches, noteBreaches, noteMetAfterTakeover } from '../../results/summary/breaches.ts';
-import type { NodeWindow, WindowGroup } from '../../core/delivery/merge-windows.ts';
-import type { Note } from '../../results/aggregate/notes.ts';
 import {
   type LabelSelector,
   type LocationLatency,
@@ -25,22 +22,25 @@ import {
   locationLatencies,
   locationMetrics,
 } from '../../results/aggregate/locations.ts';
-import type { RunAggregation } from '../../results/analysis/run-aggregation.ts';
+import type { Note } from '../../results/aggregate/notes.ts';
 import { mustStopForCost, type Spending, spendingOf, WIND_DOWN_MS } from '../../results/aggregate/spending.ts';
-import { summarize } from '../../results/summary/summary.ts';
 import { type SavedFacts, type SummaryFacts, savedFacts } from '../../results/aggregate/summary-facts.ts';
+import type { RunAggregation } from '../../results/analysis/run-aggregation.ts';
+import { dashboardView } from '../../results/live/dashboard-view.ts';
+import type { Analysis } from '../../results/schemas/analysis-types.ts';
 import type { DashboardView, Summary, ThresholdResult, TimelineReport } from '../../results/schemas/summary-types.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover } from '../../results/summary/breaches.ts';
+import { summarize } from '../../results/summary/summary.ts';
 import { abortingThreshold, evaluateSettled, evaluateThresholds, type ThresholdContext } from '../../results/summary/threshold-eval.ts';
 import { completeUntilMs, type HeatColumns, heatColumns, timelineInSteps, timelineReport } from '../../results/summary/timeline-report.ts';
 import { formatMeasured, formatUsd } from '../../stats/units.ts';
-import { completeGroups, type DecodedWindow } from '../../core/delivery/window-groups.ts';
+import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { EventNote } from '../event-notes.ts';
+import { type LoadedRun, runMetricsOf } from '../load-run.ts';
+import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';
 import { Checkpointer } from './checkpointer.ts';
 import { isClaimWinner } from './claim-winner.ts';
-import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
-import { type LoadedRun, runMetricsOf } from '../load-run.ts';
-import type { EventNote } from '../event-notes.ts';
 import { dashboardFacts, plannedOf, summaryFacts } from './run-facts.ts';
-import { RUN_FILES, type RunFolder, readWindows, replaceFile } from '../run-folder.ts';
 
 export interface AbortRequest {
   readonly type: 'abort-wanted';

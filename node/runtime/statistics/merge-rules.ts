@@ -1,7 +1,7 @@
 // Derives from a voter's copy of the log which windows it may merge (core/delivery/merge-windows.ts).
 
-import type { NodeState } from '../../core/state.ts';
 import type { MergeRules } from '../../core/delivery/merge-windows.ts';
+import type { NodeState } from '../../core/state.ts';
 import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
 
 export function mergeRulesOf({ chain, facts, assignmentState }: NodeState): MergeRules {

@@ -1,13 +1,13 @@
 // The main thread's part of window delivery: it runs the node's sender, and relays bytes between the mesh and the
 // replica in the statistics thread (replica-runner.ts). It never decodes the windows of other nodes.
 
-import type { NodeId, WindowFrame } from '../../core/messages.ts';
-import type { NodeState } from '../../core/state.ts';
+import { decodeDelivery, deliveryTypeOf } from '../../core/codec/delivery-codec.ts';
+import type { Prover } from '../../core/codec/delivery-proofs.ts';
 import { checkArrival, type DeliveryGate, shouldThrottle } from '../../core/delivery/gate.ts';
 import { type DeliveryView, EMPTY_VIEW } from '../../core/delivery/messages.ts';
 import { keepsLog, watchDeliveryView } from '../../core/delivery/view.ts';
-import { decodeDelivery, deliveryTypeOf } from '../../core/codec/delivery-codec.ts';
-import type { Prover } from '../../core/codec/delivery-proofs.ts';
+import type { NodeId, WindowFrame } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
 import type { RuntimeClock, RuntimeMesh, RuntimeStore } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
 import { type FromReplica, queueBytes, type ToReplica } from './replica-runner.ts';

@@ -2,13 +2,13 @@
 // at the end adds those that only the coordinator had.
 
 import { addNumber, createNumberSet, hasNumber, type NumberSet } from '../../base/number-set.ts';
+import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
+import { completeGroups } from '../../core/delivery/window-groups.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import type { OutputComponents, RunOutput, RunOutputTypes } from '../../results/outputs/output.ts';
 import { createRowWriter, type RowFile, type RowWriter } from '../../results/outputs/row-file.ts';
-import type { NodeWindow } from '../../core/delivery/merge-windows.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
-import { completeGroups } from '../../core/delivery/window-groups.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
 import { declarationsOf, sourceOf } from '../telemetry/output-labels.ts';

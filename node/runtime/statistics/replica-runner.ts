@@ -3,19 +3,19 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { HeldWindows } from '../../core/events.ts';
-import type { NodeId } from '../../core/messages.ts';
-import type { NodeState } from '../../core/state.ts';
-import { nodeName } from '../../core/view.ts';
+import { decodeDelivery, encodeBatches, encodeDelivery } from '../../core/codec/delivery-codec.ts';
 import type { DeliveryView, WindowGroup } from '../../core/delivery/messages.ts';
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../core/delivery/replica.ts';
 import type { Offense, ReplicaConfig, ReplicaEffects, ReplicaState } from '../../core/delivery/replica-state.ts';
 import { createStatusTracker, takeStatus } from '../../core/delivery/status.ts';
+import type { HeldWindows } from '../../core/events.ts';
+import type { NodeId } from '../../core/messages.ts';
+import type { NodeState } from '../../core/state.ts';
+import { nodeName } from '../../core/view.ts';
 import { windowBudgetBytes } from '../../results/aggregate/disk-estimate.ts';
 import type { Note } from '../../results/aggregate/notes.ts';
-import { decodeDelivery, encodeBatches, encodeDelivery } from '../../core/codec/delivery-codec.ts';
-import { type BatchLog, openBatchLog } from './batch-log.ts';
 import type { RuntimeClock } from '../dependencies.ts';
+import { type BatchLog, openBatchLog } from './batch-log.ts';
 
 /** In the data folder. Without a file extension, it is not uploaded as an artifact. */
 export const BATCH_LOG_FILE = 'batch-log';

@@ -17,18 +17,18 @@ import { plannedActive, plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
 import type { Aggregate } from '../../results/aggregate/aggregate.ts';
 import { selectMetric } from '../../results/aggregate/aggregate-query.ts';
-import type { DashboardFacts } from '../../results/live/dashboard-view.ts';
-import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
-import { valueAtPercentile } from '../../stats/histogram.ts';
-import { plannedLossesOf } from '../../results/impact/reasons.ts';
 import { WIND_DOWN_MS } from '../../results/aggregate/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../../results/aggregate/summary-facts.ts';
+import { TIMELINE_LIMITS } from '../../results/aggregate/timeline.ts';
+import { plannedLossesOf } from '../../results/impact/reasons.ts';
+import type { DashboardFacts } from '../../results/live/dashboard-view.ts';
 import type { FileSummary, ThresholdResult } from '../../results/schemas/summary-types.ts';
 import { targetAddresses } from '../../results/summary/target-addresses.ts';
-import { TIMELINE_LIMITS } from '../../results/aggregate/timeline.ts';
 import type { PlannedAt } from '../../results/summary/timeline-report.ts';
-import type { LoadedRun } from '../load-run.ts';
+import { valueAtPercentile } from '../../stats/histogram.ts';
+import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { EventNote } from '../event-notes.ts';
+import type { LoadedRun } from '../load-run.ts';
 import { sessionsLostOnPurpose } from './planned-losses.ts';
 
 /** Returns the number of samples of the planned curve: one per second, up to the number of points that a timeline keeps. */

@@ -4,23 +4,23 @@
 // node's state.
 
 import { unreachable } from '../../base/assert.ts';
+import { createProofs, ed25519Keys } from '../../core/codec/delivery-proofs.ts';
+import { mergeWindows } from '../../core/delivery/merge-windows.ts';
+import type { DecodedWindow } from '../../core/delivery/window-groups.ts';
 import { createNode } from '../../core/node.ts';
 import type { NodeState } from '../../core/state.ts';
 import { createRecentThresholds, type RecentThresholds } from '../../faults/scheduler/recent-thresholds.ts';
-import type { RunOutputTypes } from '../../results/outputs/output.ts';
 import { windowBudgetBytes } from '../../results/aggregate/disk-estimate.ts';
-import { mergeWindows } from '../../core/delivery/merge-windows.ts';
+import type { RunOutputTypes } from '../../results/outputs/output.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import type { DecodedWindow } from '../../core/delivery/window-groups.ts';
-import { createProofs, ed25519Keys } from '../../core/codec/delivery-proofs.ts';
-import { CapacitySearch } from './capacity-search.ts';
-import { Collector, type CollectorInit } from './collector.ts';
 import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
 import { type LoadedRun, runMetricsOf } from '../load-run.ts';
+import { type RunFolder, readWindows } from '../run-folder.ts';
+import { CapacitySearch } from './capacity-search.ts';
+import { Collector, type CollectorInit } from './collector.ts';
 import { mergeRulesOf } from './merge-rules.ts';
 import { OutputFiles } from './output-files.ts';
 import { offenseNote, ReplicaRunner } from './replica-runner.ts';
-import { type RunFolder, readWindows } from '../run-folder.ts';
 import type { FromHost, HostCalls, HostSetup, ToHost } from './statistics-messages.ts';
 
 export interface StatisticsHostInit extends Pick<CollectorInit, 'analyze'> {

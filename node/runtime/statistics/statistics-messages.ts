@@ -4,16 +4,16 @@
 import { deserialize, serialize } from 'node:v8';
 import type { MessagePort, Worker } from 'node:worker_threads';
 import type { NodeConfig } from '../../core/config.ts';
+import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import type { NodeState } from '../../core/state.ts';
 import type { RecentEvaluations, SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
-import type { RowFile } from '../../results/outputs/row-file.ts';
-import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import type { Note } from '../../results/aggregate/notes.ts';
+import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { Summary } from '../../results/schemas/summary-types.ts';
-import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
-import type { AbortRequest, EvaluationRequest, LiveTimeline, LiveViews, RunEvaluation } from './collector.ts';
 import type { LogFields } from '../dependencies.ts';
 import type { LoadedRun } from '../load-run.ts';
+import type { SearchedSwarm, SearchPlan, SearchProgress } from './capacity-search.ts';
+import type { AbortRequest, EvaluationRequest, LiveTimeline, LiveViews, RunEvaluation } from './collector.ts';
 import type { FromReplica, ToReplica } from './replica-runner.ts';
 
 export interface HostSetup {

@@ -3,30 +3,30 @@
 // the report. Only the acting coordinator requests a verdict from the host.
 
 import { closeSync } from 'node:fs';
+import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { NodeState } from '../../core/state.ts';
 import { isActing, nodeName } from '../../core/view.ts';
 import type { RecentEvaluations, SwarmInterval } from '../../faults/scheduler/recent-thresholds.ts';
-import type { RunOutputTypes } from '../../results/outputs/output.ts';
-import type { RowFile } from '../../results/outputs/row-file.ts';
 import { WINDOWS_ABSENT } from '../../results/aggregate/absent-windows.ts';
 import { createAggregate } from '../../results/aggregate/aggregate.ts';
-import { dashboardView } from '../../results/live/dashboard-view.ts';
-import type { WindowGroup } from '../../core/delivery/merge-windows.ts';
 import { STALL_MS_MIN, unresponsiveText } from '../../results/aggregate/incidents.ts';
-import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
 import type { SavedFacts } from '../../results/aggregate/summary-facts.ts';
+import { dashboardView } from '../../results/live/dashboard-view.ts';
+import type { RunOutputTypes } from '../../results/outputs/output.ts';
+import type { RowFile } from '../../results/outputs/row-file.ts';
 import type { ArtifactsSummary, Summary } from '../../results/schemas/summary-types.ts';
+import { withArtifacts } from '../../results/summary/summary-artifacts.ts';
+import type { LoadedRun } from '../load-run.ts';
+import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
+import type { EventDraft } from '../node-loop.ts';
+import type { NoteList } from '../note-list.ts';
+import { RUN_FILES, readWindows } from '../run-folder.ts';
 import type { SearchPlan } from './capacity-search.ts';
 import { type EvaluationInput, type LiveViews, type RunReport, runFileList, type TimelineResponse } from './collector.ts';
-import type { LoadedRun } from '../load-run.ts';
-import type { EventDraft } from '../node-loop.ts';
-import type { NodeProcess, NodeProcessInit } from '../node-contract.ts';
-import type { NoteList } from '../note-list.ts';
 import { OutputFiles } from './output-files.ts';
 import type { FromReplica } from './replica-runner.ts';
 import { dashboardFacts } from './run-facts.ts';
-import { RUN_FILES, readWindows } from '../run-folder.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
 

@@ -3,8 +3,8 @@
 // window-codec.ts validates their payloads.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import type { NodeId, WindowFrame } from '../../core/messages.ts';
 import { decodeCbor } from '../../base/binary/fast-cbor.ts';
+import type { NodeId, WindowFrame } from '../../core/messages.ts';
 
 export interface StoredWindow {
   readonly node: NodeId;

@@ -1,10 +1,10 @@
 // Runs the sender state machine (core/delivery/sender.ts) with the node's spool and a timer.
 
-import type { NodeId, WindowFrame } from '../../core/messages.ts';
-import { type AckMessage, DELIVERY_LIMITS, type DeliveryView, splitFrames } from '../../core/delivery/messages.ts';
-import { createSender, type SenderEvent, stepSender, type Transmission } from '../../core/delivery/sender.ts';
 import { encodeDelivery } from '../../core/codec/delivery-codec.ts';
 import type { Prover } from '../../core/codec/delivery-proofs.ts';
+import { type AckMessage, DELIVERY_LIMITS, type DeliveryView, splitFrames } from '../../core/delivery/messages.ts';
+import { createSender, type SenderEvent, stepSender, type Transmission } from '../../core/delivery/sender.ts';
+import type { NodeId, WindowFrame } from '../../core/messages.ts';
 import type { RuntimeClock } from '../dependencies.ts';
 
 export interface WindowSenderInit {

@@ -3,8 +3,8 @@
 // second, that window is tainted with the reason. The verdict decides what tainted windows mean.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
+import type { GeneratorHealth, GroupLoad } from '../../stats/stats-types.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
 import type { AllowanceMonitor } from './network-allowances.ts';

@@ -11,10 +11,10 @@ import { addHostWindow, HOST_DECLARATIONS } from '../../stats/metrics/host-famil
 import { addWindowToFamilies, createFamilies, type MetricFamily } from '../../stats/metrics/metric-families.ts';
 import type { MetricSnapshot } from '../../stats/metrics/metric-snapshot.ts';
 import type { MetricDeclaration, Window } from '../../stats/stats-types.ts';
-import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
-import type { LoadedRun } from '../load-run.ts';
-import type { EventNote } from '../event-notes.ts';
 import type { StatusView } from '../control-handler.ts';
+import type { RuntimeClock, RuntimeLog } from '../dependencies.ts';
+import type { EventNote } from '../event-notes.ts';
+import type { LoadedRun } from '../load-run.ts';
 import { declarationsOf, sourceOf } from './output-labels.ts';
 import { statusFamilies } from './status-families.ts';
 

@@ -12,9 +12,9 @@ import { encodeWindow } from '../../stats/window-codec.ts';
 import { followingSpan } from '../../stats/window-span.ts';
 import { levelsOf, mergeWorkerDeltas, type WorkerDelta } from '../../stats/worker-deltas.ts';
 import type { RuntimeClock } from '../dependencies.ts';
+import type { EventDraft } from '../node-loop.ts';
 import type { HealthMonitor } from './health.ts';
 import { joinDeltas } from './join-deltas.ts';
-import type { EventDraft } from '../node-loop.ts';
 
 export interface WindowCloserInit {
   readonly clock: RuntimeClock;

@@ -11,9 +11,9 @@ import type { Claim } from '../../core/messages.ts';
 import { WORKERS_MAX, workersToHold } from '../../plan/held-connections.ts';
 import type { MeetingFacts, ScaleCommand, Shard, ShardId } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
-import type { ClaimId, FromWorker, TimedClientFault, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker } from '../dependencies.ts';
 import type { EventDraft } from '../node-loop.ts';
+import type { ClaimId, FromWorker, TimedClientFault, ToWorker } from '../worker/protocol.ts';
 import { createWorkerSlot, factMessages, type WorkerSlot } from './worker-slot.ts';
 
 export type WorkerDeltaMessage = Extract<FromWorker, { type: 'delta' }>;

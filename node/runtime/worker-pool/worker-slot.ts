@@ -6,8 +6,8 @@ import { exponentialBackoff } from '../../base/backoff.ts';
 import type { Claim } from '../../core/messages.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { GroupLoad } from '../../stats/stats-types.ts';
-import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker, WorkerLink } from '../dependencies.ts';
+import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
 
 export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 

@@ -6,8 +6,8 @@
 // The claim is finished when no session is pending or running. If a scale command has reduced the load, it lasts until
 // its planned end, because a paused load may be resumed.
 
-import type { TimerEntry } from '../../base/clock.ts';
 import type { LeaveReason } from '../../api/endpoint.ts';
+import type { TimerEntry } from '../../base/clock.ts';
 import type { PlannedSession, Shard } from '../../plan/plan-types.ts';
 import type { OnSessionEnd, RunningSession } from './endpoint-session.ts';
 import { SLICE_SIZE } from './start-slices.ts';

@@ -3,9 +3,9 @@
 // fault.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
+import { endpointRanker } from '../../plan/client-fault.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
-import { endpointRanker } from '../../plan/client-fault.ts';
 import type { RunningSession } from './endpoint-session.ts';
 import type { TimedClientFault } from './protocol.ts';
 

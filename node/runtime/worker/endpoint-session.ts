@@ -3,10 +3,10 @@
 // that throws or exceeds its grace period has violated its contract, which is attributed to the generator and never to
 // the target.
 
-import type { TimerEntry } from '../../base/clock.ts';
-import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import type { Endpoint, EndpointContext, EndpointPartition, LeaveReason, SessionEvent } from '../../api/endpoint.ts';
 import { ImpairedLink } from '../../api/impaired-link.ts';
+import type { TimerEntry } from '../../base/clock.ts';
+import { hashInts, keyedRng, type Rng } from '../../base/rng.ts';
 import type { Impairment } from '../../plan/impairment.ts';
 import type { PlannedSession } from '../../plan/plan-types.ts';
 import type { ScoredMedia } from '../../stats/session-rows.ts';

@@ -2,13 +2,13 @@
 // counts. All claims of the group in this worker share it, so that pools and compiled templates exist only once. A
 // group with `impairment` is prepared once per network, so that its measurements carry that tag.
 
-import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
+import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { ReportError } from '../../base/error-fields.ts';
-import type { EndpointFactory, EndpointType, GeneratorHealthReporter, TargetAllowlist } from '../../api/endpoint.ts';
+import { endpointRanker } from '../../plan/client-fault.ts';
 import { type Impairment, type ImpairmentMixPart, NETWORK_TAG, withUnimpairedRemainder } from '../../plan/impairment.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
-import { endpointRanker } from '../../plan/client-fault.ts';
+import { metricsOfBehavior } from '../../scenario/validate/groups.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { Recorder, Tags } from '../../stats/stats-types.ts';

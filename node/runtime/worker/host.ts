@@ -6,28 +6,28 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LeaveReason } from '../../api/endpoint.ts';
+import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { expandShard } from '../../plan/plan.ts';
 import type { ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
-import { scaleCommandsFor } from '../../plan/load-profile.ts';
 import { valuesFor } from '../../plan/substitute.ts';
-import { createStatistics } from '../../stats/stats.ts';
 import { TAINT_CAUSES } from '../../results/schemas/taint-causes.ts';
+import { createStatistics } from '../../stats/stats.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
 import { type ClaimLoad, createClaimLoad } from './claim-load.ts';
+import { type ClientFaults, createClientFaults } from './client-faults.ts';
 import { createDeltaReporter } from './deltas.ts';
 import { growDescriptorTable } from './descriptor-table.ts';
+import { type SessionScope, startSession } from './endpoint-session.ts';
 import { createGrantGuard } from './grant-guard.ts';
 import { closeParts, type WorkerGroup } from './group.ts';
 import { createHealthMeter } from './health.ts';
-import { type SessionScope, startSession } from './endpoint-session.ts';
 import { createMeetingRegistry, type MeetingRegistry } from './meeting-registry.ts';
 import type { ClaimId, FromWorker, ToWorker } from './protocol.ts';
 import { createRestartLimiter } from './restart-limiter.ts';
 import { setUpWorker } from './setup.ts';
 import { createStartSlicer } from './start-slices.ts';
 import { createTimers } from './timers.ts';
-import { type ClientFaults, createClientFaults } from './client-faults.ts';
 
 export interface WorkerHostInit {
   readonly nowMs: () => number;

@@ -3,10 +3,10 @@
 
 import type { Clock } from '../../base/clock.ts';
 import type { Trace } from '../../base/trace.ts';
-import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall, ValidScenario } from '../../plan/scenario-types.ts';
 import { meetingValues } from '../../plan/substitute.ts';
+import type { FileReader } from '../../protocols/http/request-body.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';
 import { createProvisioner, type Provisioner } from './provision.ts';
 

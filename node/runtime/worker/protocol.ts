@@ -2,8 +2,8 @@
 // claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
 // node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
-import type { MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import type { ClientFault } from '../../plan/client-fault.ts';
+import type { MeetingFacts, ScaleCommand, Shard } from '../../plan/plan-types.ts';
 import type { ErrorCount, GroupLoad, Series } from '../../stats/stats-types.ts';
 
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */

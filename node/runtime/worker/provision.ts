@@ -2,20 +2,20 @@
 // this worker has already created is never created again. If a meeting cannot be created, the request fails with an
 // actionable message (exit 100). If one cannot be removed, the failure is counted and the others are still removed.
 
-import type { Clock } from '../../base/clock.ts';
 import { exponentialBackoffMs } from '../../base/backoff.ts';
+import type { Clock } from '../../base/clock.ts';
 import { createRng } from '../../base/rng.ts';
 import type { Trace } from '../../base/trace.ts';
-import type { FileReader } from '../../protocols/http/request-body.ts';
-import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
-import { HttpSession } from '../../protocols/http/http-session.ts';
-import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
-import { createCookieJar } from '../../protocols/http/cookies.ts';
-import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
-import { createHttpTransport, type HttpTransport } from '../../protocols/http/transport/transport.ts';
 import type { MeetingFacts } from '../../plan/plan-types.ts';
 import type { MeetingCall } from '../../plan/scenario-types.ts';
 import type { TemplateValues } from '../../plan/template.ts';
+import { type CompiledRequest, compileRequest } from '../../protocols/http/compile-request.ts';
+import { createCookieJar } from '../../protocols/http/cookies.ts';
+import { HttpSession } from '../../protocols/http/http-session.ts';
+import type { FileReader } from '../../protocols/http/request-body.ts';
+import { ResponseDescriptions } from '../../protocols/http/request-error.ts';
+import { loadConnectionSettings } from '../../protocols/http/transport/connection-settings.ts';
+import { createHttpTransport, type HttpTransport } from '../../protocols/http/transport/transport.ts';
 
 export interface ProvisionInit {
   readonly call: MeetingCall;

@@ -4,11 +4,11 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseScenario } from '../../scenario/parse.ts';
+import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
 import type { Clock } from '../../base/clock.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
-import type { GeneratorHealthReporter } from '../../api/endpoint.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { parseScenario } from '../../scenario/parse.ts';
 import type { Statistics } from '../../stats/stats.ts';
 import type { EndpointRegistry } from '../registry/endpoint-registry.ts';
 import { closeParts, type LevelCounts, prepareGroup, type WorkerGroup } from './group.ts';

@@ -2,8 +2,8 @@
 // host:port, where `*` matches one or more labels of a host, or any port. An address that cannot be parsed as host:port
 // is rejected.
 
-import { hostPortOf } from '../../base/host-port.ts';
 import type { TargetAllowlist } from '../../api/endpoint.ts';
+import { hostPortOf } from '../../base/host-port.ts';
 
 /** Thrown to endpoint code that requests a target outside the manifest. */
 export class TargetRefused extends Error {

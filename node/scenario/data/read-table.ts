@@ -2,9 +2,9 @@
 
 import { detectBinaryFormat, toUtf8 } from '../../base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
+import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { type Grid, readCsv, sniffCsv } from './csv.ts';
 import { buildDataTable, DATA_ROWS_MAX, type ReadTable, ROWS_ABOVE_MAX, type TableInit } from './data-table.ts';
-import type { ScenarioFiles } from '../endpoint-kind.ts';
 import { readWorkbook } from './workbook.ts';
 
 export interface TableFile extends TableInit {

@@ -2,8 +2,8 @@
 // `text` otherwise.
 
 import { parseJson } from '../../base/json-path.ts';
-import { JSON_FILTER, type ValueCorrelator } from './value-correlator.ts';
 import type { SentBody, SentPart } from './recording.ts';
+import { JSON_FILTER, type ValueCorrelator } from './value-correlator.ts';
 
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);

@@ -4,10 +4,10 @@
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { stemOf } from '../../base/slug.ts';
-import { formatShortList, selectHarEntries } from './har-selection.ts';
 import { preexistingCookies } from './har-cookies.ts';
 import { type HarEntry, isStaticAsset, parseHarEntry, responseOf } from './har-entry.ts';
 import { collapseRedirects } from './har-redirects.ts';
+import { formatShortList, selectHarEntries } from './har-selection.ts';
 import { thinkTimes } from './har-times.ts';
 import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './importer.ts';
 import { journeyScenario } from './journey.ts';

@@ -5,10 +5,9 @@ import { formatDuration } from '../../base/duration.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { parseJson } from '../../base/json-path.ts';
 import { slugify } from '../../base/slug.ts';
-import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import { SCENARIO_BYTES_MAX } from '../../base/yaml/source-map.ts';
+import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import { bodyKeys } from './body.ts';
-import { ValueCorrelator } from './value-correlator.ts';
 import { contentTypeOf, IDEMPOTENCY_HEADER, meaningfulHeaders } from './headers.ts';
 import type { ImportedScenario } from './importer.ts';
 import { rpcOperationOf } from './operations.ts';
@@ -16,6 +15,7 @@ import type { RecordedResponse, RequestRecording, SentRequest, SentSocket } from
 import { socketBehavior } from './sockets.ts';
 import { type ImportedStep, listOfSteps, takeCommonHeaders } from './steps.ts';
 import { requestName, splitRecordedUrl, targetNames, urlText } from './urls.ts';
+import { ValueCorrelator } from './value-correlator.ts';
 import { flowNode, withComment, yamlText } from './yaml-text.ts';
 
 /** Default think time for a journey that has no recorded pauses. */

@@ -3,11 +3,11 @@
 // is authorized by a cookie or depends on a redirect would need the whole journey first, and is not imported.
 
 import { bodyKeys } from './body.ts';
-import type { ValueCorrelator } from './value-correlator.ts';
 import { meaningfulHeaders } from './headers.ts';
 import type { SentRequest, SentSocket } from './recording.ts';
 import type { ImportedStep } from './steps.ts';
 import { splitRecordedUrl, urlText } from './urls.ts';
+import type { ValueCorrelator } from './value-correlator.ts';
 
 /** Headers that the setup requests and the handshake do not need. */
 const IGNORED_HEADERS = /^(accept-(encoding|language)|sec-websocket-.*|cookie)$/;

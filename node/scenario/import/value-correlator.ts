@@ -2,8 +2,8 @@
 // request sends back becomes a capture, and a password or key becomes a variable. All other text is written literally,
 // with `${` escaped. A value that the user sent before any response contained it is treated as user input.
 
-import { type ResponseValue, responseValuesOf } from './response-values.ts';
 import type { RecordedResponse } from './recording.ts';
+import { type ResponseValue, responseValuesOf } from './response-values.ts';
 
 /** Where a value occurs in a request. The surrounding names distinguish short IDs from other numbers. */
 export interface ValueLocation {

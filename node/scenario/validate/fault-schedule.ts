@@ -3,6 +3,7 @@
 
 import { formatDuration } from '../../base/duration.ts';
 import { suggestion } from '../../base/suggest.ts';
+import { kindOf } from '../../base/yaml/schema-problems.ts';
 import type { FaultRegistry } from '../../faults/fault.ts';
 import { WINDOW_LAG_MS } from '../../faults/scheduler/recent-thresholds.ts';
 import { earliestMsOf } from '../../plan/fault-times.ts';
@@ -16,11 +17,10 @@ import {
   type PlannedFault,
 } from '../../plan/fault-types.ts';
 import type { ValidPolicies } from '../../plan/scenario-types.ts';
+import { faultFields, faultScheduleSections, isName } from '../schema.ts';
 import { checkFault, reportFaultError } from './fault.ts';
 import { checkValue, isMapping, type KeyPath, type Mapping, mappingOf, type ValidationContext } from './schema.ts';
 import { checkConditions, type ScenarioMetrics } from './thresholds.ts';
-import { faultFields, faultScheduleSections, isName } from '../schema.ts';
-import { kindOf } from '../../base/yaml/schema-problems.ts';
 
 export interface FaultScheduleCheckContext {
   readonly types: FaultRegistry;

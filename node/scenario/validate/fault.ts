@@ -4,13 +4,13 @@
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { nearest } from '../../base/suggest.ts';
-import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
-import type { Fault, FaultActor, HostPick } from '../../plan/fault-types.ts';
-import { affectedGroups } from '../../plan/client-fault.ts';
-import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './schema.ts';
 import { pathAsWritten, withStandardKeys } from '../../base/yaml/key-aliases.ts';
 import { keyText } from '../../base/yaml/problems.ts';
+import type { FaultRegistry, FaultType } from '../../faults/fault.ts';
+import { affectedGroups } from '../../plan/client-fault.ts';
+import type { Fault, FaultActor, HostPick } from '../../plan/fault-types.ts';
 import { faultFields } from '../schema.ts';
+import { checkInput, checkValue, type KeyPath, type Mapping, type ValidationContext } from './schema.ts';
 
 export interface FaultCheckContext {
   readonly types: FaultRegistry;

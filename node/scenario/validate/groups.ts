@@ -3,18 +3,18 @@
 // such as unique rows and the run's length, are in run.ts.
 
 import type { z } from 'zod';
+import type { ValidationEnvironment } from '../../api/endpoint.ts';
 import type { Problem } from '../../base/errors.ts';
 import { suggestion } from '../../base/suggest.ts';
-import type { ValidationEnvironment } from '../../api/endpoint.ts';
-import { requestFilesOf } from '../../protocols/http/request-body.ts';
-import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { IMPAIRED_TYPES, NETWORK_TAG } from '../../plan/impairment.ts';
 import type { DataTable, MeetingCall, ValidGroup } from '../../plan/scenario-types.ts';
+import { requestFilesOf } from '../../protocols/http/request-body.ts';
+import { connectionSettingsProblems, missingFiles } from '../../protocols/http/transport/connection-settings.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
-import { checkLoad } from './load.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { groupSchema } from '../schema.ts';
-import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+import { checkLoad } from './load.ts';
 
 export const UNKNOWN_TYPE = 'QUILT_ENDPOINT_TYPE';
 

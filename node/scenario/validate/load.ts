@@ -3,12 +3,12 @@
 
 import type { z } from 'zod';
 import { formatDuration } from '../../base/duration.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { cumulativeTotal, meanDurationOf } from '../../plan/arrivals.ts';
+import { curveEndMs, curvePeak, type LoadStage, segmentsOf, wantedSlots } from '../../plan/load-profile.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import type { LoadSegment, ValidLoad } from '../../plan/scenario-types.ts';
-import { curveEndMs, curvePeak, type LoadStage, segmentsOf, wantedSlots } from '../../plan/load-profile.ts';
 import type { loadSchema, stageSchema } from '../schema.ts';
-import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 
 /**
  * Maximum endpoint sessions per group. Expanding 5 million takes about 2 s and 300 MB. A larger run needs several

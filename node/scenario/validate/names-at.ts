@@ -3,9 +3,9 @@
 // the names of its endpoint type. This works on the file as written, before validation.
 
 import type { DataTable } from '../../plan/scenario-types.ts';
-import { type Mapping, mappingOf } from './schema.ts';
 import type { EndpointKind } from '../endpoint-kind.ts';
 import type { NamesAt } from '../variables.ts';
+import { type Mapping, mappingOf } from './schema.ts';
 
 export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, kinds: readonly EndpointKind[]): NamesAt {
   const provision = mappingOf(mappingOf(root.meetings).provision);

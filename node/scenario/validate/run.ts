@@ -2,11 +2,11 @@
 // against its deadline.
 
 import { formatDuration } from '../../base/duration.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../../plan/arrivals.ts';
+import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
 import type { DurationDistribution } from '../../plan/option-schemas.ts';
 import type { ValidGroup } from '../../plan/scenario-types.ts';
-import { curveEndMs, curvePeak, wantedSlots } from '../../plan/load-profile.ts';
-import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 
 /**
  * Margin beyond the planned end and all grace periods, for slow targets and a lost node. The default deadline must

@@ -4,13 +4,14 @@
 
 import type { z } from 'zod';
 import { nearest, suggestion } from '../../base/suggest.ts';
+import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
 import { NETWORK_TAG } from '../../plan/impairment.ts';
-import { BUILTIN_METRICS, DERIVED_METRICS } from '../../stats/metrics/builtin-metrics.ts';
+import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
 import { callAliasOf, metricsNamed } from '../../stats/call-metric-aliases.ts';
+import { BUILTIN_METRICS, DERIVED_METRICS } from '../../stats/metrics/builtin-metrics.ts';
 import { FAULT_METRICS } from '../../stats/metrics/fault-metrics.ts';
 import { HOST_METRICS } from '../../stats/metrics/host-metrics.ts';
 import { explainLimit } from '../../stats/percent-limit.ts';
-import { LOCATION_LABELS } from '../../results/aggregate/locations.ts';
 import type { MetricDeclaration } from '../../stats/stats-types.ts';
 import {
   checkExpression,
@@ -20,9 +21,8 @@ import {
   type Threshold,
   trivialThresholdWarning,
 } from '../../stats/threshold-syntax.ts';
-import { checkValue, isMapping, type KeyPath, type ValidationContext } from './schema.ts';
 import { conditionListSchema, thresholdListSchema } from '../schema.ts';
-import type { ScenarioFinding } from '../../base/yaml/schema-problems.ts';
+import { checkValue, isMapping, type KeyPath, type ValidationContext } from './schema.ts';
 
 /** The metrics and tags that one group emits, as far as they are known. */
 export interface GroupMetrics {

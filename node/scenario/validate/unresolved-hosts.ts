@@ -3,9 +3,9 @@
 
 import type { Problem } from '../../base/errors.ts';
 import { hostOf, targetPatternOf } from '../../base/host-port.ts';
-import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { keyText } from '../../base/yaml/problems.ts';
 import { parseYamlSource } from '../../base/yaml/source-map.ts';
+import type { ValidScenario } from '../../plan/scenario-types.ts';
 
 /** `unresolved` maps each host name to the reason. */
 export function unresolvedProblems(

@@ -2,10 +2,10 @@
 // percentiles. It is exported as a gauge, which host dashboards expect, and a fraction gets the suffix `_ratio`. A
 // gauge that is no longer measured is removed, so that a dashboard does not show the memory of a dead process forever.
 
+import type { MetricDeclaration, Series, Window } from '../stats-types.ts';
 import { HOST_METRICS } from './host-metrics.ts';
 import { addWindowToFamilies, type MetricFamilies } from './metric-families.ts';
 import { exportedNameOf } from './metric-names.ts';
-import type { MetricDeclaration, Series, Window } from '../stats-types.ts';
 
 const gaugeOf = ({ name, unit, help }: MetricDeclaration): MetricDeclaration =>
   unit === 'percent' ? { name: `${name}_ratio`, kind: 'gauge', unit: 'count', help } : { name, kind: 'gauge', unit, help };

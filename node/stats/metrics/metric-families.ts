@@ -3,15 +3,15 @@
 // but never a count. Beyond the limits, samples go to the series {overflow="true"} of their family and are counted. The
 // exported names are defined in metric-names.ts.
 
-import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from '../histogram.ts';
 import { isMachineRow } from '../machine-rows.ts';
-import { bucketBoundariesOf, exportedNameOf, labelsOf, type MetricLabel } from './metric-names.ts';
-import { isPairSeries } from '../worst-pairs.ts';
 import { OVERFLOW_TAGS, seriesKey } from '../series.ts';
 import { isSessionRow } from '../session-rows.ts';
 import type { MetricDeclaration, MetricKind, Series, Tags, Window } from '../stats-types.ts';
 import { BYTES_PER_MB } from '../units.ts';
+import { isPairSeries } from '../worst-pairs.ts';
+import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
+import { bucketBoundariesOf, exportedNameOf, labelsOf, type MetricLabel } from './metric-names.ts';
 
 export const FAMILY_LIMITS = {
   /** A histogram takes 23 lines of a scrape, so the largest page is a few megabytes. */

@@ -1,8 +1,8 @@
 // The state of one RTP session of a call: remote address, negotiated formats and directions, and reception statistics.
 // The call owns it, and media.ts operates on it.
 
-import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import type { CallStats } from '../counters.ts';
+import { bitsAt, RANDOM_STREAMS } from '../random.ts';
 import type { PortPair, RemotePair } from './media-ports.ts';
 import { createReception, type Reception } from './reception.ts';
 

@@ -4,14 +4,14 @@
 import { createH323Stack } from '../../protocols/h323/stack.ts';
 import type { H323Alias, H323IncomingCall, H323RejectReason, H323StackInit } from '../../protocols/h323/types.ts';
 import { createTimers } from '../../runtime/worker/timers.ts';
-import type { CallComponents, CallServer } from '../dial-in.ts';
 import { callDisposition } from '../calls/disposition.ts';
 import { createLocalHosts } from '../calls/local-host.ts';
 import { dialedMeeting, OPEN_MEETING } from '../calls/seat.ts';
-import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import { drain } from '../clock.ts';
 import { incrementCount } from '../counters.ts';
+import type { CallComponents, CallServer } from '../dial-in.ts';
 import type { TargetMeeting } from '../meetings.ts';
+import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import { type H323Bridge, H323BridgeCall } from './call.ts';
 import { Floors } from './floors.ts';

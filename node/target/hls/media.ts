@@ -3,8 +3,8 @@
 
 import { createCipheriv } from 'node:crypto';
 import { bitsAt, RANDOM_STREAMS } from '../random.ts';
-import { GROUP_SEGMENTS, type HlsStream } from './paths.ts';
 import { fragmentSegment, initSegment } from './fragments.ts';
+import { GROUP_SEGMENTS, type HlsStream } from './paths.ts';
 import { bytesUntil, type Rendition, type Segmentation } from './renditions.ts';
 import { transportSegment } from './transport.ts';
 

@@ -5,14 +5,14 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import { viewerOfToken, viewerToken } from '../webcast/tokens.ts';
-import { GROUP_SEGMENTS, type HlsStream, isStreamPath, resolveStreamPath, type StreamResource } from './paths.ts';
+import { BlockingRequests } from './blocking-requests.ts';
 import { type CachedMedia, encryptionKeyOf, MediaStore } from './media.ts';
+import { GROUP_SEGMENTS, type HlsStream, isStreamPath, resolveStreamPath, type StreamResource } from './paths.ts';
+import { ServedPlaylistCache } from './playlist-cache.ts';
 import { encryptedBytes, masterPlaylist, mediaPlaylist, TOKEN_PLACEHOLDER } from './playlists.ts';
 import { bytesUntil, FRAME_MS, partsPerSegment, RENDITIONS, type Rendition, segmentationOf } from './renditions.ts';
 import { type DeliveryOptions, type HlsResponse, HlsSender, rangeOf } from './sender.ts';
-import { ServedPlaylistCache } from './playlist-cache.ts';
 import { availableAtMs, type HlsTimeline, type SegmentRange, segmentRangeAt } from './timeline.ts';
-import { BlockingRequests } from './blocking-requests.ts';
 
 const PLAYLIST = 'application/vnd.apple.mpegurl';
 const COOKIE = 'viewer';

@@ -3,8 +3,8 @@
 import type { SipMessage, SipRequest } from '../../protocols/sip/codec/message.ts';
 import { requestProblem } from '../../protocols/sip/codec/request-check.ts';
 import { incrementCount } from '../counters.ts';
-import { receiveAck } from './answering.ts';
 import { admitSipRequest } from './admission.ts';
+import { receiveAck } from './answering.ts';
 import { CAPABILITIES, capabilityHeaders, reply, type SipBridge } from './bridge.ts';
 import { callOf } from './call.ts';
 import type { BridgeFlow } from './flow.ts';

@@ -1,8 +1,8 @@
 // Starts and stops the SIP side of the target: its listener and its bridge. On stop, every call gets a BYE, and the
 // responses have drainMsMax to arrive.
 
-import type { CallComponents, CallServer } from '../dial-in.ts';
 import { drain } from '../clock.ts';
+import type { CallComponents, CallServer } from '../dial-in.ts';
 import { receiveMessage } from './agent.ts';
 import { createSipBridge } from './bridge.ts';
 import { hangUp } from './call.ts';

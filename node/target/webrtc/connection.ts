@@ -2,16 +2,16 @@
 // the client's candidates and learns the address from connectivity checks, so no description can make the target send
 // to a third party or resolve a name. Media routing is in whip-sessions.ts and room.ts.
 
-import { CongestionFeedback } from '../../protocols/webrtc/congestion-feedback.ts';
-import type { LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
-import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
-import { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
 import { parseRtcp } from '../../protocols/media/codec/rtcp.ts';
 import { type FeedbackListener, readFeedback } from '../../protocols/media/codec/rtcp-feedback.ts';
 import { rtpPayloadEnd, rtpPayloadStart } from '../../protocols/media/codec/rtp.ts';
 import { type RtcDescription, type RtcSection, writeRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
-import { drawAt, RANDOM_STREAMS } from '../random.ts';
+import { CongestionFeedback } from '../../protocols/webrtc/congestion-feedback.ts';
+import type { LinkFailure, LinkListener, LinkParameters, WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
+import { PUBLISH_PROFILES } from '../../protocols/webrtc/profiles.ts';
+import { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
 import { countEnd, countStart, incrementCount, type WebrtcStats } from '../counters.ts';
+import { drawAt, RANDOM_STREAMS } from '../random.ts';
 import type { TargetService } from '../service.ts';
 import type { MediaFeeds } from './feed.ts';
 import { InboundStream } from './inbound.ts';

@@ -2,8 +2,8 @@
 // packets for retransmission, and coalesces the key frame requests of its subscribers. Video is forwarded a frame at a
 // time, because each subscriber has its own socket and consecutive packets on one socket need only one system call.
 
-import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../../protocols/media/codec/video/formats.ts';
+import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
 import type { TargetOptions } from '../options.ts';
 
 export const TICKS_PER_MS = { audio: 48, video: 90 } as const;

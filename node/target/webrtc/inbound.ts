@@ -2,13 +2,13 @@
 // the first listed layer. It sends NACKs and key frame requests, keeps the statistics for receiver reports, and
 // accumulates the audio level.
 
-import { RtcpSession } from '../../protocols/media/rtcp-session.ts';
-import { NackTracker, NOT_NEW } from '../../protocols/webrtc/nack-tracker.ts';
-import type { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
 import { read16, read32 } from '../../base/binary/big-endian.ts';
 import type { ReportBlock, SenderReport } from '../../protocols/media/codec/rtcp.ts';
 import { writeNacks, writePli } from '../../protocols/media/codec/rtcp-feedback.ts';
 import { extensionAt, extensionText } from '../../protocols/media/codec/rtp-extensions.ts';
+import { RtcpSession } from '../../protocols/media/rtcp-session.ts';
+import { NackTracker, NOT_NEW } from '../../protocols/webrtc/nack-tracker.ts';
+import type { RtcpSender } from '../../protocols/webrtc/rtcp-sender.ts';
 import { createReception, recordPacket } from '../calls/reception.ts';
 import type { TargetService } from '../service.ts';
 import { MediaFeed, PAYLOAD_BYTES_MAX, TICKS_PER_MS } from './feed.ts';

@@ -2,12 +2,12 @@
 // or the target's single video codec, so that any published stream can be forwarded to any client. Outgoing streams
 // have no header extensions.
 
-import { isRtcMediaKind, RIDS } from '../../protocols/webrtc/negotiation.ts';
-import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
+import { NO_EXTENSIONS } from '../../protocols/media/codec/rtp-extensions.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../../protocols/media/codec/video/formats.ts';
 import type { RtcVideoCodec } from '../../protocols/media/codec/video/types.ts';
-import { NO_EXTENSIONS } from '../../protocols/media/codec/rtp-extensions.ts';
 import type { RtcCodec, RtcSection } from '../../protocols/media/sdp/sdp-webrtc.ts';
+import { isRtcMediaKind, RIDS } from '../../protocols/webrtc/negotiation.ts';
+import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
 
 export interface MediaLine extends RtcSection {
   readonly kind: RtcMediaKind;

@@ -5,10 +5,10 @@
 
 import type { WebSocket } from 'ws';
 import { parseJson } from '../../base/json-path.ts';
+import { type RtcDescription, readRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import type { WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
 import { RTC_MEDIA_KINDS } from '../../protocols/webrtc/negotiation.ts';
 import type { RtcMediaKind } from '../../protocols/webrtc/types.ts';
-import { type RtcDescription, readRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import type { TargetService } from '../service.ts';
 import { NEGOTIATION_TIMEOUT_MS, type PeerConnectionOwner, ServerPeerConnection } from './connection.ts';
 import { type MediaLine, negotiateLine, offerLine } from './media-sections.ts';

@@ -2,9 +2,9 @@
 // Sequence numbers and timestamps stay continuous when it switches to another feed, which it does at a key frame. Gaps
 // in the feed are preserved.
 
-import { senderReport } from '../../protocols/media/rtcp-session.ts';
 import { unwrap16, write16, write32 } from '../../base/binary/big-endian.ts';
 import type { SenderReport } from '../../protocols/media/codec/rtcp.ts';
+import { senderReport } from '../../protocols/media/rtcp-session.ts';
 import { type FeedPacket, type FeedSubscriber, type MediaFeed, PACKETS_KEPT, TICKS_PER_MS } from './feed.ts';
 import type { MediaLine } from './media-sections.ts';
 

@@ -9,8 +9,8 @@ import { createTimers } from '../../runtime/worker/timers.ts';
 import type { TargetService } from '../service.ts';
 import { isFull } from './connection.ts';
 import { rejectSocket, SfuMember } from './member.ts';
-import { TestStream } from './test-stream.ts';
 import { SfuRoom } from './room.ts';
+import { TestStream } from './test-stream.ts';
 import { WhipSessions } from './whip-sessions.ts';
 
 /** Every member is notified of every other, so the cost of joins is quadratic. */

@@ -2,10 +2,10 @@
 // second and 400 kbit/s. All rooms share one stream, and it pauses while it has no viewers.
 
 import type { Clock } from '../../base/clock.ts';
-import { SKIP_MS } from '../../protocols/media/pacer.ts';
 import { OPUS_TONE, writeOpus } from '../../protocols/media/codec/opus.ts';
 import { VIDEO_PAYLOAD_FORMATS } from '../../protocols/media/codec/video/formats.ts';
 import type { VideoPayloadFormat } from '../../protocols/media/codec/video/types.ts';
+import { SKIP_MS } from '../../protocols/media/pacer.ts';
 import type { TargetOptions } from '../options.ts';
 import { MediaFeed, type MediaFeeds, TICKS_PER_MS } from './feed.ts';
 

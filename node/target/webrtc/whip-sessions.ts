@@ -2,9 +2,9 @@
 // stream while there is none. A room exists as long as it has a connection. The HTTP layer is in routes.ts.
 
 import { randomUUID } from 'node:crypto';
+import { type RtcSection, readRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import { checkLinkParameters } from '../../protocols/webrtc/link/parameters.ts';
 import type { LinkParameters, WebrtcLink, WebrtcLinks } from '../../protocols/webrtc/link/types.ts';
-import { type RtcSection, readRtcDescription } from '../../protocols/media/sdp/sdp-webrtc.ts';
 import type { TargetService } from '../service.ts';
 import { isFull, ServerPeerConnection } from './connection.ts';
 import { type MediaLineDirection, negotiateLine } from './media-sections.ts';

@@ -6,10 +6,18 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { launchFleet } from '../../../bootstrap/fleet.ts';
 import { checkAccountMatches } from '../../../bootstrap/fleet-accounts.ts';
-import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import { ACCOUNTS, KEY_ID, OTHER_KEY_ID } from '../../support/clouds/ec2.ts';
-import { componentsOf, type Ec2Harness, hasAwsSdk, LAB_REGION, LAB_TYPE, openCloud, openEc2Harness } from '../../support/clouds/ec2-harness.ts';
+import {
+  componentsOf,
+  type Ec2Harness,
+  hasAwsSdk,
+  LAB_REGION,
+  LAB_TYPE,
+  openCloud,
+  openEc2Harness,
+} from '../../support/clouds/ec2-harness.ts';
 
 const never = new AbortController().signal;
 const filter = { region: LAB_REGION, runId: 'run1' };

@@ -4,8 +4,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
-import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
 import { type AwsLaunchSettings, readLaunchSettings } from '../../../bootstrap/clouds/aws/launch-settings.ts';
+import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
 import { KEY_ID } from '../../support/clouds/ec2.ts';
 import { minimalEc2Client } from '../../support/clouds/ec2-client.ts';
 import { componentsOf, type Ec2Harness, LAB_REGION, LAB_TYPE, openEc2Harness } from '../../support/clouds/ec2-harness.ts';

@@ -14,15 +14,15 @@ import { renderUserData } from '../../../bootstrap/cloud-init.ts';
 import { withSelfDelete } from '../../../bootstrap/clouds/openstack/self-delete.ts';
 import { BOOT_FOLDER } from '../../../bootstrap/kill-timer.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { type BootLab, type LabMachine, openBootLab } from '../../../tools/lab/boot/machines.ts';
 import { labLaunchRequests, serveLabProgram } from '../../../tools/lab/boot/launch-requests.ts';
+import { type BootLab, type LabMachine, openBootLab } from '../../../tools/lab/boot/machines.ts';
 import { CLOUD_INIT_LAUNCHES, receivedUserData } from '../../support/clouds/boot-providers.ts';
 import { BOOTED_REGION, BOOTED_TYPE, type BootedEc2, startBootedEc2 } from '../../support/clouds/ec2-booted.ts';
 import { needsBootLab } from '../../support/faults/network-namespace.ts';
 import { needFor } from '../../support/prerequisites.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
 import { BUILD_MS_MAX, builtProgram } from '../../support/shared-build.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed } from '../../support/results/verdicts.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
 const need = base === '' ? needFor('these run separately, in the step `boots`') : needsBootLab();

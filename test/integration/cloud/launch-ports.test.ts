@@ -6,14 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import type { BundleServer } from '../../../bootstrap/bundle/server.ts';
-import {
-  BUNDLE_PORT,
-  MESH_PORT,
-  portsFinding,
-  portsLine,
-  type RequestedPorts,
-  serveProgram,
-} from '../../../node/app/launch/ports.ts';
+import { BUNDLE_PORT, MESH_PORT, portsFinding, portsLine, type RequestedPorts, serveProgram } from '../../../node/app/launch/ports.ts';
 
 let folder: string;
 const servers: BundleServer[] = [];

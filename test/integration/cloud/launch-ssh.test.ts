@@ -10,10 +10,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { HOSTS, type SshHarness, sshd, startSshHarness } from '../../support/clouds/sshd.ts';
-import { long } from '../../support/prerequisites.ts';
 import { freePort } from '../../support/peers/ports.ts';
-import { builtProgram } from '../../support/shared-build.ts';
+import { long } from '../../support/prerequisites.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
+import { builtProgram } from '../../support/shared-build.ts';
 
 const entry = await builtProgram();
 

@@ -14,10 +14,10 @@ import { cloudType } from '../../../bootstrap/clouds/local/index.ts';
 import { readLocalInstances, signalLocalInstance } from '../../../bootstrap/clouds/local/instance.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { long, needs } from '../../support/prerequisites.ts';
-import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
 import { openFauxqsHarness } from '../../support/results/store-harnesses.ts';
-import { until } from '../../support/until.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
+import { BUILD_MS_MAX, linkProgram } from '../../support/shared-build.ts';
+import { until } from '../../support/until.ts';
 
 const need = needs('curl', 'python3');
 /** Use the prebuilt program, because each launch from source would rebuild it. launch-ssh.test.ts covers that path. */

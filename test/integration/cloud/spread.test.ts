@@ -14,8 +14,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { TrackerResponse } from '../../../bootstrap/bundle/tracker.ts';
-import { lowerTestPriority } from '../../support/test-priority.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { lowerTestPriority } from '../../support/test-priority.ts';
 import { until } from '../../support/until.ts';
 
 const python = needs('python3');

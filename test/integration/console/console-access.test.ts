@@ -7,7 +7,16 @@ import { createRequire } from 'node:module';
 import type { AxeResults } from 'axe-core';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
-import { DESKTOP, goToView, horizontalOverflow, openLogin, type PageHarness, PHONE, usePageHarness, views } from '../../support/console/page-harness.ts';
+import {
+  DESKTOP,
+  goToView,
+  horizontalOverflow,
+  openLogin,
+  type PageHarness,
+  PHONE,
+  usePageHarness,
+  views,
+} from '../../support/console/page-harness.ts';
 import { long, longOrCi, needs } from '../../support/prerequisites.ts';
 
 const need = needs('chromium');

@@ -4,10 +4,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { launchChromium } from '../../support/web/chromium.ts';
 import { long, needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium');
 

@@ -17,9 +17,9 @@ import type {
   StartedProcessView,
 } from '../../../node/console/protocol.ts';
 import { long, needs } from '../../support/prerequisites.ts';
+import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 
 const curl = needs('curl');
 let kit: SwarmHarness;

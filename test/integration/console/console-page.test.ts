@@ -7,10 +7,10 @@ import { gzipSync } from 'node:zlib';
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
 import { scenarioEtag } from '../../../node/console/server/scenario-folder.ts';
+import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { demoScenarioText } from '../../support/console-demo/catapult.ts';
 import { createDemoFeed } from '../../support/console-demo/feed.ts';
 import type { DemoServer, DemoServerInit } from '../../support/console-demo/server.ts';
-import { DESKTOP, horizontalOverflow, type PageHarness, usePageHarness } from '../../support/console/page-harness.ts';
 import { needs } from '../../support/prerequisites.ts';
 
 const need = needs('chromium');

@@ -6,11 +6,11 @@ import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
-import type { TimelineReport } from '../../../node/results/schemas/summary-types.ts';
-import type { LogTail } from '../../../node/runtime/control-handler.ts';
 import type { LiveMessage, LiveState, PlanView, RunRow, ScenarioRow, SessionView, StartedRun } from '../../../node/console/protocol.ts';
 import { liveMessageSchema } from '../../../node/console/schemas/live.ts';
 import { API } from '../../../node/console/server/routes.ts';
+import type { TimelineReport } from '../../../node/results/schemas/summary-types.ts';
+import type { LogTail } from '../../../node/runtime/control-handler.ts';
 import { expectDocumentedResponse } from '../../support/console/api-responses.ts';
 import { createSwarmHarness, PATIENCE_MS, type StartedCommand, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';

@@ -3,16 +3,16 @@
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { HostProbe } from '../../../node/faults/fault.ts';
+import { KERNEL_GRACE_MS } from '../../../node/faults/scout/network/nft-table.ts';
 import { faultType as bandwidth } from '../../../node/faults/types/bandwidth.ts';
 import { faultType as blip } from '../../../node/faults/types/blip.ts';
 import { faultType as dependency } from '../../../node/faults/types/dependency.ts';
 import { faultType as dns } from '../../../node/faults/types/dns.ts';
-import type { HostProbe } from '../../../node/faults/fault.ts';
 import { faultType as flap } from '../../../node/faults/types/flap.ts';
 import { faultType as loss } from '../../../node/faults/types/loss.ts';
 import { faultType as partition } from '../../../node/faults/types/partition.ts';
 import { faultType as port } from '../../../node/faults/types/port.ts';
-import { KERNEL_GRACE_MS } from '../../../node/faults/scout/network/nft-table.ts';
 import {
   type Agent,
   expectReachability,

@@ -8,9 +8,9 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { parseScoutFile } from '../../../node/faults/scout/scout-file.ts';
 import { READ_BYTES_MAX } from '../../../node/faults/scout/meters/log-tail.ts';
 import { openHostMeters } from '../../../node/faults/scout/meters/meters.ts';
+import { parseScoutFile } from '../../../node/faults/scout/scout-file.ts';
 import { metricValuesOf } from '../../support/faults/host-metric-values.ts';
 import { needFor } from '../../support/prerequisites.ts';
 

@@ -8,14 +8,11 @@ import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
 import { thisMachine } from '../../../node/app/faults/host-environment.ts';
+import { healHost, healHostLeftovers } from '../../../node/app/faults/host-faults.ts';
 import type { HostChange } from '../../../node/faults/fault.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
-import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
-import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.ts';
 import { bootId, FaultJournal } from '../../../node/faults/scout/journal.ts';
-import { startWatchdog } from '../../../node/faults/scout/watchdog-process.ts';
 import {
   type FoundProcess,
   findProcesses,
@@ -25,6 +22,9 @@ import {
   readTextOrEmpty,
   trySignal,
 } from '../../../node/faults/scout/processes.ts';
+import { createScoutExecutor } from '../../../node/faults/scout/scout-executor.ts';
+import { startWatchdog } from '../../../node/faults/scout/watchdog-process.ts';
+import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { faultOf, inject, LONG_MS, PEER_CONTEXT, scoutFileOf } from '../../support/faults/fault-harness.ts';
 import { until } from '../../support/until.ts';
 

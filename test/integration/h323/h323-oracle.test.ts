@@ -16,7 +16,6 @@ import {
   recordingTcp,
   recordingUdp,
 } from '../../support/h323/h323-recording.ts';
-import { needs } from '../../support/prerequisites.ts';
 import {
   dial,
   FAST,
@@ -29,6 +28,7 @@ import {
   udpNetwork,
   type Watched,
 } from '../../support/h323/target-h323-client.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { until } from '../../support/until.ts';
 
 interface CallCase {

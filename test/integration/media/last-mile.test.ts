@@ -1,12 +1,12 @@
 // Tests impairments and connection cuts from the scenario down to the wire, with a real worker against the embedded target.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { impairmentOf } from '../../../node/plan/impairment.ts';
 import type { ClientFault } from '../../../node/plan/client-fault.ts';
+import { impairmentOf } from '../../../node/plan/impairment.ts';
 import { SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import { startTarget, type Target } from '../../../node/target/target.ts';
-import { until } from '../../support/until.ts';
 import { counterOf, startWorkerHarness, trendOf } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
 
 const again = { attempts: 5, wait: '20ms' };
 const phone = ({ sipPort }: Target, transport = 'udp') => ({

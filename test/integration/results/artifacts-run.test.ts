@@ -13,9 +13,16 @@ import { neverAborted, unwrapResult } from '../../compliance/artifact-store.ts';
 import { startFaultProxy } from '../../support/faults/fault-proxy.ts';
 import { long } from '../../support/prerequisites.ts';
 import { openFauxqsHarness, type S3Harness } from '../../support/results/store-harnesses.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
-import { until } from '../../support/until.ts';
 import { expectLoadMissing, expectPassed } from '../../support/results/verdicts.ts';
+import {
+  createSwarmHarness,
+  nodeFolder,
+  PATIENCE_MS,
+  type StartedCommand,
+  type SwarmHarness,
+  seedFolder,
+} from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
 
 let kit: SwarmHarness;
 let lab: S3Harness;

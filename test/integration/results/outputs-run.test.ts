@@ -7,13 +7,13 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { long } from '../../support/prerequisites.ts';
 import { readExposition } from '../../support/results/exposition.ts';
 import { type MetricsReceiver, startMetricsReceiver } from '../../support/results/metrics-receiver.ts';
-import { long } from '../../support/prerequisites.ts';
 import { readWriteRequest } from '../../support/results/remote-write-reader.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed } from '../../support/results/verdicts.ts';
 
 let kit: SwarmHarness;
 const receivers: MetricsReceiver[] = [];

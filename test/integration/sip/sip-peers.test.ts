@@ -5,11 +5,11 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterEach, describe, expect, it } from 'vitest';
-import { needs, needsRoot } from '../../support/prerequisites.ts';
 import { startKamailio } from '../../support/peers/kamailio.ts';
 import { type LossyProxyFaults, startLossyProxy } from '../../support/peers/lossy-proxy.ts';
 import { runSippUac, startSippUas } from '../../support/peers/sipp.ts';
 import { startCapture } from '../../support/peers/tshark.ts';
+import { needs, needsRoot } from '../../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];

@@ -7,7 +7,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, type TestContext } from 'vitest';
 import { selfSigned } from '../../../tools/self-signed.ts';
-import { needs, needsRoot } from '../../support/prerequisites.ts';
 import { startBaresip } from '../../support/peers/baresip.ts';
 import { startKamailio } from '../../support/peers/kamailio.ts';
 import { startLinphone } from '../../support/peers/linphone.ts';
@@ -15,8 +14,9 @@ import { dropDatagrams } from '../../support/peers/nft-loss.ts';
 import type { Phone } from '../../support/peers/phone.ts';
 import { freePort } from '../../support/peers/ports.ts';
 import { startCapture } from '../../support/peers/tshark.ts';
-import { until } from '../../support/until.ts';
+import { needs, needsRoot } from '../../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness, trendOf, type WorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { until } from '../../support/until.ts';
 
 type Test = Pick<TestContext, 'onTestFinished'>;
 

@@ -6,7 +6,14 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
+import {
+  createSwarmHarness,
+  nodeFolder,
+  PATIENCE_MS,
+  type StartedCommand,
+  type SwarmHarness,
+  seedFolder,
+} from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
 
 let kit: SwarmHarness;

@@ -8,9 +8,16 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { long } from '../../support/prerequisites.ts';
-import { createSwarmHarness, nodeFolder, PATIENCE_MS, type StartedCommand, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
-import { until } from '../../support/until.ts';
 import { expectLoadMissing, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
+import {
+  createSwarmHarness,
+  nodeFolder,
+  PATIENCE_MS,
+  type StartedCommand,
+  type SwarmHarness,
+  seedFolder,
+} from '../../support/swarm/swarm-harness.ts';
+import { until } from '../../support/until.ts';
 
 let kit: SwarmHarness;
 beforeAll(async () => {

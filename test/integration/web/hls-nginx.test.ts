@@ -2,9 +2,9 @@
 // and HTTP/2. The nginx access log is the reference for what was requested.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { needs } from '../../support/prerequisites.ts';
 import { type LiveServer, startLiveServer } from '../../support/web/hls/nginx.ts';
 import { watchHls } from '../../support/web/hls/own-viewer.ts';
-import { needs } from '../../support/prerequisites.ts';
 
 const parts = needs('nginx', 'ffmpeg');
 const SECONDS = 2.5;

@@ -5,10 +5,10 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { startTarget, type Target } from '../../../node/target/target.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { launchChromium } from '../../support/web/chromium.ts';
 import { playHls } from '../../support/web/hls/hls-player.ts';
 import { watchHls } from '../../support/web/hls/own-viewer.ts';
-import { needs } from '../../support/prerequisites.ts';
 
 const FIRST_FRAME_MS = 1500;
 const STALL_MS = 2000;

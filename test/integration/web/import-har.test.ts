@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { importScenario } from '../../../node/scenario/import/import-scenario.ts';
-import { launchChromium } from '../../support/web/chromium.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { counterOf, rateOf, startWorkerHarness } from '../../support/swarm/worker-harness.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium');
 const closing: (() => unknown)[] = [];

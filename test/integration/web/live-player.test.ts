@@ -4,11 +4,11 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startTarget, type Target } from '../../../node/target/target.ts';
-import { launchChromium } from '../../support/web/chromium.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { lowerTestPriority } from '../../support/test-priority.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
 import { playHls } from '../../support/web/hls/hls-player.ts';
 import { startLiveServer } from '../../support/web/hls/nginx.ts';
-import { needs } from '../../support/prerequisites.ts';
 
 const parts = needs('chromium', 'nginx', 'ffmpeg');
 

@@ -8,9 +8,9 @@ import type { AddressInfo, Server } from 'node:net';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { groupOf, runOnce, writeScenario } from '../../support/web/once-helpers.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+import { groupOf, runOnce, writeScenario } from '../../support/web/once-helpers.ts';
 
 let kit: SwarmHarness;
 beforeAll(async () => {

@@ -8,9 +8,9 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../node/endpoints/sipp/ports.ts';
 import type { TargetOptions } from '../../../node/target/options.ts';
 import { startTarget } from '../../../node/target/target.ts';
-import { groupOf, runOnce } from '../../support/web/once-helpers.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
+import { groupOf, runOnce } from '../../support/web/once-helpers.ts';
 
 let kit: SwarmHarness;
 beforeAll(async () => {

@@ -9,6 +9,7 @@ import { setDefaultCACertificates } from 'node:tls';
 import { PeerConnection } from 'node-datachannel';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { networkCause } from '../../../node/base/network-cause.ts';
+import type { SrtpSuite } from '../../../node/protocols/media/codec/srtp-cipher.ts';
 import { type OpenSsl, openSsl } from '../../../node/protocols/media/openssl.ts';
 import { parseCandidate } from '../../../node/protocols/webrtc/link/candidate.ts';
 import { DtlsTransport, fingerprintOf } from '../../../node/protocols/webrtc/link/dtls.ts';
@@ -17,8 +18,10 @@ import { LINKS_TO_PROVE, SocketSharing } from '../../../node/protocols/webrtc/li
 import { ATTRIBUTE, CLASS, decodeStun, encodeStun, METHOD, usernameOf } from '../../../node/protocols/webrtc/link/stun.ts';
 import { createStreamTurnTransport } from '../../../node/protocols/webrtc/link/turn-transport.ts';
 import type { LinkParameters } from '../../../node/protocols/webrtc/link/types.ts';
-import type { SrtpSuite } from '../../../node/protocols/media/codec/srtp-cipher.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
+import { type Coturn, startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { until } from '../../support/until.ts';
 import {
   connect,
   exchange,
@@ -29,9 +32,6 @@ import {
   rtpOf,
   signal,
 } from '../../support/webrtc/link-harness.ts';
-import { needs } from '../../support/prerequisites.ts';
-import { type Coturn, startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
-import { until } from '../../support/until.ts';
 
 let here: LinkHarness;
 let there: LinkHarness;

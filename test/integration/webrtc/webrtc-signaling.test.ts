@@ -11,8 +11,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { sdpAttributeValues, sdpFragmentOf } from '../../../node/endpoints/webrtc/http-fields.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
-import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { until } from '../../support/until.ts';
+import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { behaviorOfManual, startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 import { openServerPeers } from '../../support/webrtc/webrtc-server.ts';
 

@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { long, needs } from '../../support/prerequisites.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { expectPassed } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 const need = needs('git', 'curl');
 const probe = fileURLToPath(new URL('../../../node/endpoints/examples/probe.sh', import.meta.url));

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type InterruptionNotice, type NoticeProvider, watchInterruptionNotices } from '../../../node/adapters/interruption-notice.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed } from '../../support/results/verdicts.ts';
 
 /** Mocks both metadata services on one port. `notice` is the response to an interruption query. */
 let service: { server: Server; url: string; host: string; notice: string | null; isBroken: boolean; asked: string[] };

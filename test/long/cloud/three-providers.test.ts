@@ -8,10 +8,16 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import {
+  needsProviderNetworks,
+  onRouter,
+  openProviderNetworks,
+  type ProviderNetworks,
+  type TestProvider,
+} from '../../support/clouds/provider-networks.ts';
+import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { needsProviderNetworks, onRouter, openProviderNetworks, type ProviderNetworks, type TestProvider } from '../../support/clouds/provider-networks.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 
 const need = needsProviderNetworks();
 const PORT = 4001;

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
-import { summarySchema as summary } from '../../../node/results/schemas/summary.ts';
 import type { StartedRun } from '../../../node/console/protocol.ts';
+import { summarySchema as summary } from '../../../node/results/schemas/summary.ts';
 import { blocksOf } from '../../support/docs/docs.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { exitCodeFor, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { exitCodeFor, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 
 const page = readFileSync(fileURLToPath(new URL('../../../docs/console-api.md', import.meta.url)), 'utf8');
 const examples = (language: string): string[] => blocksOf(page).flatMap((block) => (block.language === language ? [block.text] : []));

@@ -7,10 +7,10 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { storedReport } from '../../../node/app/report/stored-run.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { launchChromium } from '../../support/web/chromium.ts';
 import { needs } from '../../support/prerequisites.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
+import { launchChromium } from '../../support/web/chromium.ts';
 
 const need = needs('chromium');
 

@@ -4,7 +4,13 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { faultType as bandwidth } from '../../../node/faults/types/bandwidth.ts';
 import { faultType as delay } from '../../../node/faults/types/delay.ts';
 import { quantile } from '../../../tools/bench-helpers.ts';
-import { expectReachability, type NetworkHarness, needsNetworkHarness, openNetworkHarness, PORTS } from '../../support/faults/network-harness.ts';
+import {
+  expectReachability,
+  type NetworkHarness,
+  needsNetworkHarness,
+  openNetworkHarness,
+  PORTS,
+} from '../../support/faults/network-harness.ts';
 
 const need = needsNetworkHarness();
 const expectNear = (measured: number, expected: number) =>

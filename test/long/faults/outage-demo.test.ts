@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import { needsNetworkHarness } from '../../support/faults/network-harness.ts';
-import { until } from '../../support/until.ts';
 import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
+import { until } from '../../support/until.ts';
 
 const need = needsNetworkHarness();
 const script = fileURLToPath(new URL('../../../tools/lab/outage/demo.ts', import.meta.url));

@@ -5,17 +5,17 @@
 import { expect, it } from 'vitest';
 import { createRng, type Rng } from '../../../node/base/rng.ts';
 import { toTransport } from '../../../node/protocols/h323/addresses.ts';
-import { OIDS } from '../../../node/protocols/h323/control/formats.ts';
-import { writeAddress } from '../../../node/protocols/h323/control/proposal.ts';
 import { H323UuPdu } from '../../../node/protocols/h323/codec/h225.ts';
 import { TransportAddress } from '../../../node/protocols/h323/codec/h225-common.ts';
 import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../../node/protocols/h323/codec/h245.ts';
 import { LogicalChannelNumber } from '../../../node/protocols/h323/codec/h245-common.ts';
+import { choiceName, encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import type { AsnType } from '../../../node/protocols/h323/codec/per/schema.ts';
 import { Q931_TYPE } from '../../../node/protocols/h323/codec/q931.ts';
 import { RasMessage } from '../../../node/protocols/h323/codec/ras.ts';
 import { rasCommonFields } from '../../../node/protocols/h323/codec/ras-messages.ts';
-import { choiceName, encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
-import type { AsnType } from '../../../node/protocols/h323/codec/per/schema.ts';
+import { OIDS } from '../../../node/protocols/h323/control/formats.ts';
+import { writeAddress } from '../../../node/protocols/h323/control/proposal.ts';
 import { deliver, H245Side } from '../../support/h323/h245-side.ts';
 import { CALLEE, DISALLOWED_ADDRESS, H323StackHarness } from '../../support/h323/h323-stack-harness.ts';
 import { type FieldPath, oneOf, pathsOf, randomValue } from '../../support/h323/per-values.ts';
@@ -77,7 +77,7 @@ it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (see
   const rng = createRng(seed);
   const init = { audio: ['G7221', 'opus', 'PCMA'], video: ['H264', 'H263'], content: ['H264', 'H263'], random: rng.float };
   const [side, other] = [new H245Side(init), new H245Side(init)];
-  side.control[oneOf(rng, ['answerFast', 'takeFast'] as const)](offersOf(rng));
+  side.control[oneOf(rng, ['answerFastConnect', 'applyFastConnectAnswer'] as const)](offersOf(rng));
   deliver(side.begin(), other.begin(), rng, rng.below(20));
   for (let step = 0; step < STEPS; step++) {
     side.control.receive(controlOf(rng));

@@ -11,14 +11,14 @@ import { createRng } from '../../../node/base/rng.ts';
 import { H323UserInformation } from '../../../node/protocols/h323/codec/h225.ts';
 import { Signed, TimeStamp } from '../../../node/protocols/h323/codec/h235.ts';
 import { MultimediaSystemControlMessage } from '../../../node/protocols/h323/codec/h245.ts';
+import { encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import { type AsnType, type BitString, choice, integer, sequence, UNSUPPORTED } from '../../../node/protocols/h323/codec/per/schema.ts';
 import { encodeQ931, Q931_TYPE } from '../../../node/protocols/h323/codec/q931.ts';
 import { LAYER_1, TRANSFER } from '../../../node/protocols/h323/codec/q931-elements.ts';
 import { RasMessage } from '../../../node/protocols/h323/codec/ras.ts';
-import { encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
-import { type AsnType, type BitString, choice, integer, sequence, UNSUPPORTED } from '../../../node/protocols/h323/codec/per/schema.ts';
+import { membersOf, pathsOf, type RandomValueOptions, randomValue } from '../../support/h323/per-values.ts';
 import { buildPcap, concat, hex, u16 } from '../../support/media/captures.ts';
 import { needs } from '../../support/prerequisites.ts';
-import { membersOf, pathsOf, type RandomValueOptions, randomValue } from '../../support/h323/per-values.ts';
 
 const tshark = needs('tshark');
 const folder = mkdtempSync(join(tmpdir(), 'quilt-tables-'));

@@ -12,8 +12,8 @@ import { SaxesParser } from 'saxes';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { blocksOf } from '../../support/docs/docs.ts';
-import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { exitCodeOverBudget, expectPassed, summaryIn } from '../../support/results/verdicts.ts';
+import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 
 interface GitHubStep {
   readonly run?: string;

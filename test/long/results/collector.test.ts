@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
-import { Collector } from '../../../node/runtime/statistics/collector.ts';
 import type { LoadedRun } from '../../../node/runtime/load-run.ts';
 import { openRunFolder, RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
+import { Collector } from '../../../node/runtime/statistics/collector.ts';
 import { simulate } from '../../../tools/bench/results/report-long/simulated.ts';
 import { scenarioOf } from '../../../tools/sim/final-report.ts';
-import { framed } from '../../support/swarm/swarm-windows.ts';
 import { makeWindow } from '../../support/results/windows.ts';
+import { framed } from '../../support/swarm/swarm-windows.ts';
 
 it('makes a late window and a departing node wait until the report is complete', { timeout: 60_000 }, async () => {
   const { state, plan, manifest, lostAtMs, end } = simulate(1, 40);

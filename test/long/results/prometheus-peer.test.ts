@@ -5,11 +5,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { needs } from '../../support/prerequisites.ts';
 import { type Prometheus, startPrometheus } from '../../support/peers/prometheus.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { expectPassed } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, nodeFolder, PATIENCE_MS, type SwarmHarness, seedFolder } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed } from '../../support/results/verdicts.ts';
 
 const prometheus = needs('prometheus');
 

@@ -7,9 +7,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { EXIT } from '../../../node/base/errors.ts';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { exitCodeFor, summaryIn } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { exitCodeFor, summaryIn } from '../../support/results/verdicts.ts';
 
 const SLOW = { timeout: 300_000 };
 const LOOPBACK = ['--listen', '/ip4/127.0.0.1/tcp/0'];

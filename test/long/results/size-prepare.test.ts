@@ -1,12 +1,12 @@
 // Tests how a capacity search prepares real scenarios, and which instances it recommends afterward.
 
 import { expect, it } from 'vitest';
-import type { Extras } from '../../../node/app/options/extras.ts';
 import { generatorSize } from '../../../node/app/capacity/instances.ts';
 import { prepareSearch, type SearchFlags } from '../../../node/app/capacity/prepare.ts';
+import type { Extras } from '../../../node/app/options/extras.ts';
 import { levelAt } from '../../../node/plan/load-profile.ts';
-import { sum } from '../../../node/stats/numbers.ts';
 import type { SearchStep } from '../../../node/results/capacity/types.ts';
+import { sum } from '../../../node/stats/numbers.ts';
 
 const extras: Extras = { folder: null, parts: [], close() {} };
 const steps = [{ load: 100, outcome: 'held', cpuCores: 0.5 } as SearchStep];

@@ -8,16 +8,16 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { endpointType } from '../../../node/endpoints/browser/index.ts';
 import type { EndpointType } from '../../../node/api/endpoint.ts';
+import { endpointType } from '../../../node/endpoints/browser/index.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { endpointCompliance } from '../../compliance/endpoint.ts';
 import { createEndpointHarness } from '../../compliance/endpoint-harness.ts';
 import { type MisbehavingServer, startMisbehavingServer } from '../../compliance/misbehaving-server.ts';
 import { needs } from '../../support/prerequisites.ts';
+import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 import { createSwarmHarness, PATIENCE_MS, type SwarmHarness } from '../../support/swarm/swarm-harness.ts';
 import { until } from '../../support/until.ts';
-import { expectPassed, summaryIn } from '../../support/results/verdicts.ts';
 
 const type = endpointType as EndpointType<unknown>;
 const need = needs('chromium');

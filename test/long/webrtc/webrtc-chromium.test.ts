@@ -4,8 +4,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { NAMESPACE_ADDRESS, needsChromiumInNamespace, runInNetworkNamespace } from '../../support/faults/network-namespace.ts';
-import { needs } from '../../support/prerequisites.ts';
 import type { CallInit, CallResult } from '../../support/peers/chromium-call.ts';
+import { needs } from '../../support/prerequisites.ts';
 import { CODECS } from '../../support/webrtc/video-frames.ts';
 
 const need = needsChromiumInNamespace();

@@ -6,9 +6,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { accessToken } from '../../../node/endpoints/webrtc/signalling/livekit/token.ts';
 import { createVethLink } from '../../../tools/lab/janus/veth-link.ts';
-import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { needsVethPair } from '../../support/faults/network-namespace.ts';
 import { startDaemon, whenReady } from '../../support/peers/daemon.ts';
+import { API, LivekitRoom } from '../../support/webrtc/livekit-room.ts';
 import { startParticipants } from '../../support/webrtc/webrtc-participants.ts';
 
 const need = needsVethPair();

@@ -2,9 +2,9 @@
 // seconds, and that the loss of the server is detected.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { connect, exchange, LinkHarness } from '../../support/webrtc/link-harness.ts';
-import { needs } from '../../support/prerequisites.ts';
 import { startCoturn, TURN_USER } from '../../support/peers/coturn.ts';
+import { needs } from '../../support/prerequisites.ts';
+import { connect, exchange, LinkHarness } from '../../support/webrtc/link-harness.ts';
 
 const need = needs('turnserver');
 

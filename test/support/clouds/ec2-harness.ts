@@ -5,8 +5,8 @@
 import { createRequire } from 'node:module';
 import type { Cloud, CloudComponents } from '../../../bootstrap/cloud.ts';
 import { cloudType, createAwsCloud } from '../../../bootstrap/clouds/aws/index.ts';
-import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
 import { readLaunchSettings } from '../../../bootstrap/clouds/aws/launch-settings.ts';
+import { subnetIdsFrom } from '../../../bootstrap/clouds/aws/network.ts';
 import type { FaultyCloudHarness } from '../../compliance/cloud-faults.ts';
 import { type FakeEc2, KEY_ID, startFakeEc2 } from './ec2.ts';
 import { minimalEc2Client } from './ec2-client.ts';

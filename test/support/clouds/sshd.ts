@@ -6,8 +6,8 @@ import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
-import { needsCapability } from '../prerequisites.ts';
 import { freePort } from '../peers/ports.ts';
+import { needsCapability } from '../prerequisites.ts';
 import { until } from '../until.ts';
 
 /** The hosts download the bundle with curl. */

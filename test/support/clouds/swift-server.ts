@@ -6,8 +6,8 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { needFor, type Prerequisite } from '../prerequisites.ts';
 import { freePort } from '../peers/ports.ts';
+import { needFor, type Prerequisite } from '../prerequisites.ts';
 import { declarePrograms } from '../program-gate.ts';
 import { until } from '../until.ts';
 

@@ -1,8 +1,8 @@
 // Deterministic inputs of the demo feed and report: groups, noise and events.
 
 import { hashInts } from '../../../node/base/rng.ts';
-import type { NoteKind, SpanMark } from '../../../node/results/aggregate/notes.ts';
 import type { EventRow } from '../../../node/console/protocol.ts';
+import type { NoteKind, SpanMark } from '../../../node/results/aggregate/notes.ts';
 
 export interface DemoInit {
   readonly seed: number;

@@ -1,8 +1,8 @@
 // Generates the states, timelines and reports of a simulated swarm from a seed. The data of each second depends only on
 // the seed and that second, so a partial timeline matches the full one.
 
-import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { EventRow, GroupFactor, LiveState, NodeRow, TimelineMessage } from '../../../node/console/protocol.ts';
+import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { type DemoInit, demoEvents, demoGroups, noise } from './events.ts';
 import { demoFaults } from './faults.ts';
 import { demoReport } from './report.ts';

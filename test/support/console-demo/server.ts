@@ -9,13 +9,13 @@ import { wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { fail, ok } from '../../../node/base/errors.ts';
 import { shellJoin } from '../../../node/base/shell-quote.ts';
-import { breakArgv } from '../../../node/plan/fault-format.ts';
 import { factorsAfterCommand } from '../../../node/console/page/src/scoreboard/scaling.ts';
 import type { CommandRequest, GroupFactor, LiveMessage, SessionView } from '../../../node/console/protocol.ts';
 import { createConsole } from '../../../node/console/server/app.ts';
 import type { Watcher } from '../../../node/console/server/event-feed.ts';
 import type { FeedSource } from '../../../node/console/server/live-feed.ts';
 import { createSessions } from '../../../node/console/server/sessions.ts';
+import { breakArgv } from '../../../node/plan/fault-format.ts';
 import { createDemoCatapult, demoStarted } from './catapult.ts';
 import { createDemoFeed } from './feed.ts';
 

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
 import type { StartedProcessView } from '../../../node/console/protocol.ts';
-import { launchChromium } from '../web/chromium.ts';
 import { type DemoServer, type DemoServerInit, startDemo } from '../console-demo/server.ts';
-import { lowerTestPriority } from '../test-priority.ts';
 import { BUILD_MS_MAX, sharedBuild } from '../shared-build.ts';
+import { lowerTestPriority } from '../test-priority.ts';
+import { launchChromium } from '../web/chromium.ts';
 
 export interface PageHarness {
   /** Folder of the built page. */

@@ -3,9 +3,9 @@
 // keys by a path such as `scenario.groups.load`.
 
 import type { ZodType } from 'zod';
+import { standardKey } from '../../../node/base/yaml/key-aliases.ts';
 import { BUILTIN_METRICS } from '../../../node/stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../../node/stats/stats-types.ts';
-import { standardKey } from '../../../node/base/yaml/key-aliases.ts';
 
 export interface Block {
   readonly language: string;

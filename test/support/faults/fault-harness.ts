@@ -1,10 +1,10 @@
 // Runs a scout's fault executor without a swarm, with real watchdogs and a real journal in a temporary folder.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
-import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import type { FaultOutcome, PeerContext } from '../../../node/core/fault-injection.ts';
-import type { Fault } from '../../../node/plan/fault-types.ts';
+import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
 import { parseScoutFile, type ScoutFile } from '../../../node/faults/scout/scout-file.ts';
+import type { Fault } from '../../../node/plan/fault-types.ts';
 
 /** A duration that no test waits for. */
 export const LONG_MS = 240_000;

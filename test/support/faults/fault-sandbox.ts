@@ -8,10 +8,10 @@ import { execSync, spawn } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { openHostFaultExecutor } from '../../../node/app/faults/host-faults.ts';
 import type { FaultOutcome } from '../../../node/core/fault-injection.ts';
-import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { allPids, findProcesses, isStopped, readTextOrEmpty, trySignal } from '../../../node/faults/scout/processes.ts';
-import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-harness.ts';
+import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { until } from '../until.ts';
+import { faultOf, inject, LONG_MS, scoutFileOf } from './fault-harness.ts';
 
 export interface FaultSandboxResult {
   readonly outcomes: readonly FaultOutcome[];

@@ -1,19 +1,19 @@
 // Extends the scripted cluster of test/support/swarm/story.ts with faults. Every node runs the real core and the real fault scheduler on a
 // virtual clock. The fault executors only record their calls, and the test decides when the target fails.
 
+import type { FaultCommand, FaultOutcome, Injection } from '../../../node/core/fault-injection.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import type { NodeState } from '../../../node/core/state.ts';
-import { permitCommandOf } from '../../../node/faults/scheduler/fault-state.ts';
 import type { FaultExecutor } from '../../../node/faults/scheduler/fault-executor.ts';
+import { permitCommandOf } from '../../../node/faults/scheduler/fault-state.ts';
 import { injectionsOf } from '../../../node/faults/scheduler/injections.ts';
 import { createRecentThresholds, type RecentThresholds } from '../../../node/faults/scheduler/recent-thresholds.ts';
-import type { FaultCommand, FaultOutcome, Injection } from '../../../node/core/fault-injection.ts';
 import type { FaultSchedule, PlannedFault } from '../../../node/plan/fault-types.ts';
 import type { NoteRow } from '../../../node/results/aggregate/notes.ts';
-import type { Window } from '../../../node/stats/stats-types.ts';
-import type { Threshold } from '../../../node/stats/threshold-syntax.ts';
 import type { RuntimeClock } from '../../../node/runtime/dependencies.ts';
 import { NodeFaultScheduler } from '../../../node/runtime/faults/node-fault-scheduler.ts';
+import type { Window } from '../../../node/stats/stats-types.ts';
+import type { Threshold } from '../../../node/stats/threshold-syntax.ts';
 import { configOf, createStory, manifestOf, planOf, shardOf, signedForTests } from '../swarm/story.ts';
 
 const STEP_MS = 50;

@@ -9,8 +9,8 @@ import { expect } from 'vitest';
 import type { HostCommand, HostFaultContext, HostFaultType, HostProbe } from '../../../node/faults/fault.ts';
 import { MONITOR_ONLY } from '../../../node/faults/scout/scout-file.ts';
 import { type LabHost, missingForNetwork, openNetwork } from '../../../tools/lab/network.ts';
-import type { AgentActions } from './network-agent.ts';
 import { needsCapability, type Prerequisite } from '../prerequisites.ts';
+import type { AgentActions } from './network-agent.ts';
 
 export const PORTS = { ssh: 22, dns: 53, lifeline: 4001, sip: 5060, redis: 6379 } as const;
 /** A port of `here` that is forwarded to the container. */

@@ -2,11 +2,18 @@
 // two sides in a seeded order; alternatively a test acts as the peer with `receive`.
 
 import { createRng, type Rng } from '../../../node/base/rng.ts';
-import { encodeControl } from '../../../node/protocols/h323/control/local-capabilities.ts';
-import { createH245Session } from '../../../node/protocols/h323/control/session.ts';
-import type { ChannelKind, H245Event, H245Request, H245Session, H245SessionInit, H245SessionOwner } from '../../../node/protocols/h323/control/types.ts';
 import { type ControlMessage, MultimediaSystemControlMessage } from '../../../node/protocols/h323/codec/h245.ts';
 import { choiceName, decodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import { encodeControl } from '../../../node/protocols/h323/control/local-capabilities.ts';
+import { createH245Session } from '../../../node/protocols/h323/control/session.ts';
+import type {
+  ChannelKind,
+  H245Event,
+  H245Request,
+  H245Session,
+  H245SessionInit,
+  H245SessionOwner,
+} from '../../../node/protocols/h323/control/types.ts';
 
 export const TIMEOUT_MS = 5000;
 

@@ -4,6 +4,11 @@
 import { expect } from 'vitest';
 import { assert } from '../../../node/base/assert.ts';
 import { createRng } from '../../../node/base/rng.ts';
+import { H323UserInformation, type H323UuPdu } from '../../../node/protocols/h323/codec/h225.ts';
+import { MultimediaSystemControlMessage } from '../../../node/protocols/h323/codec/h245.ts';
+import { choiceName, decodePer, encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../../node/protocols/h323/codec/q931.ts';
+import { encodeTpkt, TpktFramer } from '../../../node/protocols/h323/codec/tpkt.ts';
 import type { H323LocalMedia, LocalStream } from '../../../node/protocols/h323/control/types.ts';
 import { createH323Stack } from '../../../node/protocols/h323/stack.ts';
 import type {
@@ -19,13 +24,8 @@ import type {
   TcpStream,
 } from '../../../node/protocols/h323/types.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';
-import { H323UserInformation, type H323UuPdu } from '../../../node/protocols/h323/codec/h225.ts';
-import { MultimediaSystemControlMessage } from '../../../node/protocols/h323/codec/h245.ts';
-import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../../node/protocols/h323/codec/q931.ts';
-import { encodeTpkt, TpktFramer } from '../../../node/protocols/h323/codec/tpkt.ts';
-import { choiceName, decodePer, encodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
-import { MemoryTcp } from './h323-tcp.ts';
 import { ManualClock } from '../manual-clock.ts';
+import { MemoryTcp } from './h323-tcp.ts';
 
 export const CALLER = '192.0.2.1';
 export const CALLEE: H323Address = { host: '192.0.2.2', port: 1720 };

@@ -1,15 +1,15 @@
 // Harness that connects RAS clients and the target's gatekeeper over an in-memory UDP network. A packet takes one
 // millisecond on a manual clock. Tests can also inject messages as the gatekeeper.
 
+import type { H235Signer } from '../../../node/protocols/h323/codec/h235-auth.ts';
+import { choiceName, decodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import { type RasBody, RasMessage } from '../../../node/protocols/h323/codec/ras.ts';
+import { encodeRas } from '../../../node/protocols/h323/codec/ras-messages.ts';
 import { RasClient } from '../../../node/protocols/h323/ras/client.ts';
 import type { AdmissionInit } from '../../../node/protocols/h323/ras/types.ts';
 import type { H323RegisterInit, H323RegistrationEvent } from '../../../node/protocols/h323/types.ts';
-import type { UdpNetwork, UdpSocketInit } from '../../../node/protocols/media/udp/udp.ts';
 import { createAddressTable } from '../../../node/protocols/media/udp/addresses.ts';
-import type { H235Signer } from '../../../node/protocols/h323/codec/h235-auth.ts';
-import { type RasBody, RasMessage } from '../../../node/protocols/h323/codec/ras.ts';
-import { encodeRas } from '../../../node/protocols/h323/codec/ras-messages.ts';
-import { choiceName, decodePer } from '../../../node/protocols/h323/codec/per/codec.ts';
+import type { UdpNetwork, UdpSocketInit } from '../../../node/protocols/media/udp/udp.ts';
 import { startGatekeeper } from '../../../node/target/h323/gatekeeper/gatekeeper.ts';
 import type { Gatekeeper, GatekeeperInit } from '../../../node/target/h323/gatekeeper/types.ts';
 import { ManualClock } from '../manual-clock.ts';

@@ -3,6 +3,7 @@
 // transcript, with a timestamp in milliseconds on each line.
 
 import { z } from 'zod';
+import type { EndpointContext } from '../../../node/api/endpoint.ts';
 import type { Clock } from '../../../node/base/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
 import { callMediaOptions } from '../../../node/protocols/calls/media-options.ts';
@@ -10,7 +11,6 @@ import { createCallSeries } from '../../../node/protocols/calls/metrics.ts';
 import { callOptions, compileCalls, DEFAULT_CALL_STEPS, stepsSchema } from '../../../node/protocols/calls/options.ts';
 import { CallParticipant } from '../../../node/protocols/calls/participant.ts';
 import type { CallListener, CallSignaling, IncomingCall, IncomingCallHandler } from '../../../node/protocols/calls/types.ts';
-import type { EndpointContext } from '../../../node/api/endpoint.ts';
 import type { Recorder } from '../../../node/stats/stats-types.ts';
 import { createManualRuntimeClock, type ManualRuntimeClock } from '../manual-runtime-clock.ts';
 

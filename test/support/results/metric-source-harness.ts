@@ -10,8 +10,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { chooseSources, type SourceEntry } from '../../../node/results/sources/shared/source-config.ts';
 import { type PullComponents, pullSource } from '../../../node/results/sources/shared/pull.ts';
+import { chooseSources, type SourceEntry } from '../../../node/results/sources/shared/source-config.ts';
 import { loadMetricSources } from '../../../node/runtime/registry/metric-registry.ts';
 
 export const T0_MS = Date.UTC(2026, 0, 31, 12);

@@ -4,10 +4,10 @@
 
 import { keyedRng } from '../../../node/base/rng.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import type { NodeFacts, SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
 import type { DashboardFacts } from '../../../node/results/live/dashboard-view.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
 import type { MetricDeclaration, TypeMetrics, Window } from '../../../node/stats/stats-types.ts';
-import type { NodeFacts, SummaryFacts } from '../../../node/results/aggregate/summary-facts.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../node/stats/threshold-syntax.ts';
 
 const T0_MS = 1_764_000_000_000;

@@ -2,7 +2,15 @@
 // transcript of messages, events and counters. '>' marks a message from the stack, and '<' one from the peer.
 
 import type { NetAddress } from '../../../node/protocols/media/udp/udp.ts';
-import type { InviteInit, SipAgent, SipAgentInit, SipCall, SipCallEvent, SipIncomingCall, SipStackInit } from '../../../node/protocols/sip/types.ts';
+import type {
+  InviteInit,
+  SipAgent,
+  SipAgentInit,
+  SipCall,
+  SipCallEvent,
+  SipIncomingCall,
+  SipStackInit,
+} from '../../../node/protocols/sip/types.ts';
 import { agentInit, createSipHarness } from './sipstack-harness.ts';
 import type { Story } from './sipstack-stories.ts';
 import { brief, peerRequest, type ReplyParts, type RequestParts, replyText, SDP, tagIn } from './sipstack-wire.ts';

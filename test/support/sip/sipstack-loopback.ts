@@ -18,9 +18,9 @@ import type {
   SipStackInit,
 } from '../../../node/protocols/sip/types.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
+import { until } from '../until.ts';
 import { describeEvent } from './sipstack-calls.ts';
 import { SDP } from './sipstack-wire.ts';
-import { until } from '../until.ts';
 
 export const HOST = '127.0.0.1';
 

@@ -2,10 +2,10 @@
 // messages are sent, events are reported and the transaction is removed. Time advances in the 5 ms steps of the stack's
 // timer wheel.
 
-import { type ClientTransactionOwner, ClientTransactions } from '../../../node/protocols/sip/transaction/client-transactions.ts';
-import { defaultTimers } from '../../../node/protocols/sip/transaction/machine.ts';
 import { newRequest } from '../../../node/protocols/sip/outgoing-request.ts';
 import type { SipPath, SipPort } from '../../../node/protocols/sip/path.ts';
+import { type ClientTransactionOwner, ClientTransactions } from '../../../node/protocols/sip/transaction/client-transactions.ts';
+import { defaultTimers } from '../../../node/protocols/sip/transaction/machine.ts';
 import { type ServerTransactionOwner, ServerTransactions } from '../../../node/protocols/sip/transaction/server-transactions.ts';
 import { createSimClock } from './sipstack-harness.ts';
 import { brief, parsedRequest, parsedResponse, peerRequest, replyText } from './sipstack-wire.ts';

@@ -4,8 +4,8 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { type ReceivedSipMessage, readMessage, requestText, type SipRequestParts, sdpText, tagOf, withSdp } from './target-sip-messages.ts';
 import { until } from '../until.ts';
+import { type ReceivedSipMessage, readMessage, requestText, type SipRequestParts, sdpText, tagOf, withSdp } from './target-sip-messages.ts';
 
 export interface SipClient {
   readonly transport: 'UDP' | 'TCP';

@@ -3,8 +3,10 @@
 // carries, and merging moves all samples of a group into its first window, as the real merge does.
 
 import { hash } from 'node:crypto';
-import type { NodeId, WindowFrame } from '../../../node/core/messages.ts';
+import { decodeDelivery, deliveryTypeOf, encodeDelivery } from '../../../node/core/codec/delivery-codec.ts';
+import { createProofs, createProver, type NodeKeys, type Prover } from '../../../node/core/codec/delivery-proofs.ts';
 import { checkArrival, type DeliveryGate } from '../../../node/core/delivery/gate.ts';
+import type { NodeWindow } from '../../../node/core/delivery/merge-windows.ts';
 import {
   type DeliveryMessage,
   type DeliveryView,
@@ -17,9 +19,7 @@ import {
 import { applyBatch, createReplica, type ReplicaEvent, stepReplica } from '../../../node/core/delivery/replica.ts';
 import type { Offense, ReplicaState } from '../../../node/core/delivery/replica-state.ts';
 import { createSender, type SenderEvent, type SenderState, stepSender } from '../../../node/core/delivery/sender.ts';
-import type { NodeWindow } from '../../../node/core/delivery/merge-windows.ts';
-import { decodeDelivery, deliveryTypeOf, encodeDelivery } from '../../../node/core/codec/delivery-codec.ts';
-import { createProofs, createProver, type NodeKeys, type Prover } from '../../../node/core/codec/delivery-proofs.ts';
+import type { NodeId, WindowFrame } from '../../../node/core/messages.ts';
 import { createEventQueue } from '../../../tools/sim/event-queue.ts';
 import { createSimRandom, type SimRandom } from '../../../tools/sim/random.ts';
 

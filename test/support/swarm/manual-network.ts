@@ -2,8 +2,8 @@
 // and count what is sent.
 
 import type { NetworkTask, PacketNetwork, PacketSink } from '../../../node/protocols/media/packet-batch.ts';
-import type { NetAddress } from '../../../node/protocols/media/udp/udp.ts';
 import { createAddressTable } from '../../../node/protocols/media/udp/addresses.ts';
+import type { NetAddress } from '../../../node/protocols/media/udp/udp.ts';
 
 export interface ManualNetwork extends PacketNetwork {
   /** Delivers a packet from `from` to the socket with this local port. */

@@ -1,11 +1,11 @@
 // Fixtures for tests of merged windows: windows with every kind of row, and merge rules.
 
-import { MACHINE_ROW } from '../../../node/stats/machine-rows.ts';
 import type { MergeRules, NodeWindow } from '../../../node/core/delivery/merge-windows.ts';
-import { seriesOfPair } from '../../../node/stats/worst-pairs.ts';
+import { MACHINE_ROW } from '../../../node/stats/machine-rows.ts';
 import { meetingRows, SESSION_ROW } from '../../../node/stats/session-rows.ts';
 import type { Series, Window } from '../../../node/stats/stats-types.ts';
 import { encodeWindow } from '../../../node/stats/window-codec.ts';
+import { seriesOfPair } from '../../../node/stats/worst-pairs.ts';
 import { makeWindow, type WindowSpec } from '../results/windows.ts';
 
 export const MERGE_ALL: MergeRules = { locationOf: () => 'here', isSettled: () => true, t0SwarmMs: 0 };

@@ -1,12 +1,12 @@
 // A few nodes that only exchange logs by anti-entropy (anti-entropy.ts), without elections, runs or gossip. The test chooses
 // which messages are lost. Time advances in 10 ms steps, and a message arrives in the step after it is sent.
 
+import { onSyncMessage, peerUp, requestMore, syncTick } from '../../../node/core/anti-entropy.ts';
 import { receiveEntries } from '../../../node/core/append.ts';
 import { noEffects } from '../../../node/core/events.ts';
 import type { Entry, Message, NodeId } from '../../../node/core/messages.ts';
 import { createNode } from '../../../node/core/node.ts';
 import type { NodeState } from '../../../node/core/state.ts';
-import { onSyncMessage, peerUp, requestMore, syncTick } from '../../../node/core/anti-entropy.ts';
 import { configOf } from './story.ts';
 
 const STEP_MS = 10;

@@ -2,6 +2,8 @@
 // golden fixture and the fuzz tests.
 
 import { identityFromSeed } from '../../../node/adapters/identity.ts';
+import { signCommand } from '../../../node/core/codec/command-signing.ts';
+import { createEntryCodec } from '../../../node/core/codec/entry-codec.ts';
 import {
   type Capabilities,
   ENTRY_KINDS,
@@ -13,8 +15,6 @@ import {
   type Message,
   type OperatorCommand,
 } from '../../../node/core/messages.ts';
-import { createEntryCodec } from '../../../node/core/codec/entry-codec.ts';
-import { signCommand } from '../../../node/core/codec/command-signing.ts';
 
 export const SWARM = 'golden-swarm';
 export const author = identityFromSeed(new Uint8Array(32).fill(1));

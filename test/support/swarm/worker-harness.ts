@@ -9,12 +9,12 @@ import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { readWholeFile } from '../../../node/adapters/whole-file.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Shard } from '../../../node/plan/plan-types.ts';
-import { mergeData, seriesKey } from '../../../node/stats/series.ts';
-import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-types.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { createWorkerHost, type WorkerHost } from '../../../node/runtime/worker/host.ts';
 import type { FromWorker, ToWorker } from '../../../node/runtime/worker/protocol.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
+import { mergeData, seriesKey } from '../../../node/stats/series.ts';
+import type { ErrorCount, Series, SeriesData } from '../../../node/stats/stats-types.ts';
 
 export interface WorkerHarness {
   readonly host: WorkerHost;

@@ -1,10 +1,11 @@
-// The rules that test/tidy.test.ts enforces on every source file: layers, banned names and their homes, size, opening
-// comment, and forms that Node's type stripping refuses. A rule returns violations as data, so that planted bad sources
-// can prove that it notices. Reading files is the caller's part.
+// The rules that test/tidy.test.ts applies to each file: layers, restricted globals, size, header comment, private
+// words, and syntax that Node's type stripping rejects. Rules return violations as data, so that tests can check them
+// against deliberately bad sources.
 
 import { posix } from 'node:path';
-import { layerComplaint, layerOf, packageComplaint } from './layers.ts';
+import { importViolation, isPure, layerOf, packageViolation } from './layers.ts';
 import { type Import, importsOf, lineAt, maskSource } from './source.ts';
+import { PRIVATE_WORDS, wordsOf } from './tree.ts';
 
 export interface SourceFile {
   /** Relative to the repository, with forward slashes. */
@@ -20,68 +21,67 @@ export interface Violation {
 }
 
 /** Where the page's sources are. */
-const PAGE = 'tools/console/page/src/';
+const PAGE = 'node/console/page/src/';
 
 interface Ban {
   pattern: RegExp;
   name: string;
-  homes: RegExp;
+  allowedIn: RegExp;
 }
 
-const clockHome = /^node\/adapters\/clock\.ts$/;
-/** Benchmarks and tests time what they do; what the product measures goes through the adapter. */
-const stopwatchHomes = /^(node\/adapters\/clock\.ts$|tools\/|test\/)/;
-const timerHomes = /^(node\/(adapters|runtime|worker|endpoints|http|media|faults)\/|tools\/|test\/|bootstrap\/clouds\/)/;
-/** The entries of the three programs: node, worker, embedded target. */
-const exitHomes = /^(node\/(main|worker\/worker)|tools\/target\/main)\.ts$/;
+const clockAllowed = /^node\/adapters\/clock\.ts$/;
+/** Benchmarks, tests and the two servers time themselves. Measurements of the target use the clock adapter. */
+const stopwatchAllowed = /^(node\/adapters\/clock\.ts$|node\/(console|target)\/|tools\/|test\/)/;
+const timerAllowed =
+  /^(node\/(adapters|runtime|endpoints|protocols\/(http|media)|faults\/types|console|target)\/|tools\/|test\/|bootstrap\/clouds\/)/;
+/** The entry points of the node, the worker and the test target. */
+const exitAllowed = /^(node\/(main|runtime\/worker\/worker)|tools\/target\/main)\.ts$/;
 const nowhere = /^$/;
-/**
- * The console's page runs in a browser: each of these has one file there, so that the rest of the page can be tested
- * without one.
- */
+/** Each browser API is confined to one file of the console's page, so that the rest can be tested without a browser. */
 const pageBans: readonly Ban[] = (
   [
     ['clock and timers', /\b(performance|requestAnimationFrame|cancelAnimationFrame|setTimeout|setInterval)\b/g, 'browser'],
     ['fetch', /(?<![\w$.])(fetch|XMLHttpRequest)\b/g, 'api'],
     ['WebSocket', /\bnew\s+WebSocket\b/g, 'socket'],
     ['localStorage', /\b(localStorage|sessionStorage)\b/g, 'theme'],
-    // All text goes through text nodes: what names and logs hold is hostile.
+    // Names and logs are untrusted, so all text goes through text nodes.
     [
       'markup from text',
       /\b(dangerouslySetInnerHTML|innerHTML|outerHTML|insertAdjacentHTML|srcdoc)\b|\bdocument\s*\.\s*write\b|\beval\s*\(/g,
       '',
     ],
   ] as const
-).map(([name, pattern, home]) => ({ name, pattern, homes: new RegExp(`^(?!${PAGE})|^${PAGE}${home === '' ? '$^' : `${home}\\.ts$`}`) }));
+).map(([name, pattern, file]) => ({
+  name,
+  pattern,
+  allowedIn: new RegExp(`^(?!${PAGE})|^${PAGE}state/${file === '' ? '$^' : `${file}\\.ts$`}`),
+}));
 
-/**
- * Names outside their home; searched in code only, never in comments and strings. Test files may do what a hostile
- * caller may.
- */
+/** Globals that only certain files may use. Comments and strings are not searched. */
 export const bans: readonly Ban[] = [
-  { name: 'Date.now', pattern: /\bDate\s*\.\s*now\b|\bnew\s+Date\s*\(\s*\)/g, homes: clockHome },
-  { name: 'performance.now', pattern: /\bperformance\s*\.\s*(now|timeOrigin)\b/g, homes: stopwatchHomes },
-  { name: 'process.hrtime', pattern: /\bprocess\s*\.\s*(hrtime|uptime)\b/g, homes: stopwatchHomes },
-  { name: 'Math.random', pattern: /\bMath\s*\.\s*random\b/g, homes: nowhere },
-  { name: 'process.env', pattern: /\bprocess\s*\.\s*env\b/g, homes: /^(node\/(adapters\/environment|main)\.ts$|test\/)/ },
-  { name: 'process.exit', pattern: /\bprocess\s*\.\s*(exit|abort|reallyExit)\b/g, homes: exitHomes },
+  { name: 'Date.now', pattern: /\bDate\s*\.\s*now\b|\bnew\s+Date\s*\(\s*\)/g, allowedIn: clockAllowed },
+  { name: 'performance.now', pattern: /\bperformance\s*\.\s*(now|timeOrigin)\b/g, allowedIn: stopwatchAllowed },
+  { name: 'process.hrtime', pattern: /\bprocess\s*\.\s*(hrtime|uptime)\b/g, allowedIn: stopwatchAllowed },
+  { name: 'Math.random', pattern: /\bMath\s*\.\s*random\b/g, allowedIn: nowhere },
+  { name: 'process.env', pattern: /\bprocess\s*\.\s*env\b/g, allowedIn: /^(node\/(adapters\/environment|main)\.ts$|test\/)/ },
+  { name: 'process.exit', pattern: /\bprocess\s*\.\s*(exit|abort|reallyExit)\b/g, allowedIn: exitAllowed },
   {
     name: 'destructured process',
     pattern: /\{[^{}]*\b(env|exit|abort|hrtime|uptime)\b[^{}]*\}\s*=\s*(globalThis\s*\.\s*)?process\b(?!\s*\.)/g,
-    homes: nowhere,
+    allowedIn: nowhere,
   },
-  { name: 'console', pattern: /(?<![\w$.])console\s*[.[]/g, homes: /^tools\/(bench\/|bench(-kit)?\.ts$|sim\.ts$)/ },
+  { name: 'console', pattern: /(?<![\w$.])console\s*[.[]/g, allowedIn: /^tools\/(bench\/|bench(-helpers)?\.ts$|sim\.ts$)/ },
   {
     name: 'timers',
     pattern:
       /(?<![\w$.]|\bfunction\s)(setTimeout|setInterval|setImmediate)\b(?!\s*\??\s*:)|\bglobalThis\s*\.\s*set(Timeout|Interval|Immediate)\b/g,
-    homes: timerHomes,
+    allowedIn: timerAllowed,
   },
 ];
 
-/** On top of the bans, for level 0: nothing asynchronous, nothing of the process, no network. */
+/** Pure code also may not use promises, the process or the network. */
 const pureBan =
-  /(?<![\w$.])(Promise|async|await|process|fetch|queueMicrotask|structuredClone\s*\(\s*process|crypto\s*\.)(?![\w$]*\s*\??:)/g;
+  /(?<![\w$.])(Promise|(?:async|await|process|fetch)\b|queueMicrotask|structuredClone\s*\(\s*process|crypto\s*\.)(?![\w$]*\s*\??:)/g;
 
 /** Forms that Node's type stripping cannot erase. */
 const unstrippable: ReadonlyArray<{ name: string; pattern: RegExp }> = [
@@ -94,17 +94,20 @@ const unstrippable: ReadonlyArray<{ name: string; pattern: RegExp }> = [
   { name: 'import =', pattern: /(?<![\w$.])import\s+[A-Za-z_$][\w$]*\s*=/g },
 ];
 
-/** `...{` with nothing before it that chooses: `...(x && { a })` and `...(x ? { a } : {})` stand in brackets. */
+/** Matches an unconditional `...{`. Conditional spreads such as `...(x && { a })` have parentheses. */
 const freshSpread = /\.\.\.\{/g;
-/** A file that grows past this has more than one job, whatever it says of itself. */
+/** A longer file has more than one job. */
 const linesMax = 600;
-const linesSmell = 400;
+const linesWarning = 400;
 const needsOpeningComment = /^(node|bootstrap|scenarios|tools)\/.*\.(tsx?|mjs)$/;
 const isTypeScript = /\.tsx?$/;
 const isCode = /\.(tsx?|mjs|py|sh)$/;
-/** Runs on any Node, before there is a program whose rules it could follow. */
+/** The launcher is JavaScript, because it must run on Node versions that cannot strip types. */
 const binEntry = 'node/quilt-swarm.mjs';
 const machinePath = /(?<![\w.$}~-])\/(work|home\/[a-z]\w*|Users\/[A-Za-z]\w*|root|private\/var|tmp\/quilt)\/[\w.]/;
+
+/** A line with this comment may contain a private word, because a release has published or stored it. */
+const RELEASED_WORDING = '// released wording';
 
 class Findings {
   readonly list: Violation[] = [];
@@ -124,26 +127,26 @@ function checkImports(findings: Findings, imports: readonly Import[]): void {
   const { path } = findings.file;
   for (const { specifier, line, names } of imports) {
     if (!specifier.startsWith('.')) {
-      const complaint = packageComplaint(path, specifier, names);
-      if (complaint !== undefined) findings.add('packages', complaint, line);
+      const violation = packageViolation(path, specifier, names);
+      if (violation !== undefined) findings.add('packages', violation, line);
       continue;
     }
     const target = posix.normalize(posix.join(posix.dirname(path), specifier));
     if (!/\.(tsx?|json|mjs|css)$/.test(specifier)) findings.add('extensions', `write the extension: ${specifier}`, line);
     if (path.startsWith('test/')) continue;
-    const complaint = target.startsWith('test/') ? 'nobody imports from test/' : layerComplaint(path, target);
-    if (complaint !== undefined) findings.add('layers', complaint, line);
+    const violation = target.startsWith('test/') ? 'only tests may import from test/' : importViolation(path, target);
+    if (violation !== undefined) findings.add('layers', violation, line);
   }
 }
 
 function checkNames(findings: Findings, masked: string): void {
   const { path } = findings.file;
-  for (const { name, pattern, homes } of [...bans, ...pageBans]) {
-    if (!homes.test(path)) findings.addMatches('homes', masked, pattern, (found) => `${name} outside its home: ${found}`);
+  for (const { name, pattern, allowedIn } of [...bans, ...pageBans]) {
+    if (!allowedIn.test(path)) findings.addMatches('restricted', masked, pattern, (found) => `${name} is not allowed here: ${found}`);
   }
-  if (layerOf(path)?.level === 0) findings.addMatches('pure', masked, pureBan, (found) => `pure code may not use ${found}`);
-  // Spread, a literal is not held to the type it goes into: a misspelt optional key would pass.
-  findings.addMatches('spread', masked, freshSpread, () => 'a fresh literal is spread: write its keys where they belong');
+  if (isPure(path)) findings.addMatches('pure', masked, pureBan, (found) => `pure code may not use ${found}`);
+  // TypeScript does not check a spread literal for excess properties, so a misspelled optional key would pass.
+  findings.addMatches('spread', masked, freshSpread, () => 'an object literal is spread: write its keys in the outer object');
   for (const { name, pattern } of unstrippable) {
     findings.addMatches('strippable', masked, pattern, () => `${name}: Node strips types and does not compile`);
   }
@@ -151,15 +154,12 @@ function checkNames(findings: Findings, masked: string): void {
 
 const lineCountOf = (text: string): number => text.split('\n').length - (text.endsWith('\n') ? 1 : 0);
 
-/**
- * Sources worth a look, longest first: often two ideas in one file, and sometimes one that is rightly whole. No
- * violation.
- */
+/** Returns the files that may need splitting, longest first. These are warnings, not violations. */
 export function longFiles(files: readonly SourceFile[]): string[] {
   return files
     .filter(({ path }) => isCode.test(path))
     .map(({ path, text }) => ({ path, lineCount: lineCountOf(text) }))
-    .filter(({ lineCount }) => lineCount > linesSmell)
+    .filter(({ lineCount }) => lineCount > linesWarning)
     .sort((a, b) => b.lineCount - a.lineCount)
     .map(({ path, lineCount }) => `${path}: ${lineCount} lines`);
 }
@@ -169,22 +169,28 @@ function checkText(findings: Findings): void {
   const lines = text.split('\n');
   const lineCount = lineCountOf(text);
   if (isCode.test(path) && lineCount > linesMax)
-    findings.add('size', `${lineCount} lines; ${linesMax} are the limit: split it by idea`, linesMax);
+    findings.add('size', `${lineCount} lines; ${linesMax} is the limit: split the file by responsibility`, linesMax);
   if (needsOpeningComment.test(path)) {
     const opening = text.replace(/^#!.*\n/, '').trimStart();
     const comment = /^(?:\/\/.*\n?)+|^\/\*[\s\S]*?\*\//.exec(opening)?.[0] ?? '';
-    if (comment.length < 40) findings.add('opening', 'open the file with what it decides and what it leaves to others', 1);
+    if (comment.length < 40) findings.add('opening', 'start the file with a comment that says what it does', 1);
   }
-  findings.addMatches('unfinished', text, /\b(TODO|FIXME|XXX)\b/g, (found) => `${found}: finish it, or say so in the closing note`);
+  findings.addMatches('unfinished', text, /\b(TODO|FIXME|XXX)\b/g, (found) => `${found}: finish the work, or file an issue`);
+  const words = wordsOf(
+    text
+      .split('\n')
+      .map((line) => (line.includes(RELEASED_WORDING) ? '' : line))
+      .join('\n'),
+  );
+  if (!path.startsWith('test/golden/'))
+    for (const [pattern, term] of PRIVATE_WORDS) findings.addMatches('words', words, pattern, (found) => `'${found}': write ${term}`);
   lines.forEach((line, index) => {
     const found = machinePath.exec(line);
-    if (found !== null) findings.add('machine', `absolute path of some machine: ${found[0]}`, index + 1);
+    if (found !== null) findings.add('machine', `machine-specific absolute path: ${found[0]}`, index + 1);
   });
 }
 
-/**
- * A focused test hides all others, and a plain skip hides itself; skips with a reason come from test/support/parts.ts.
- */
+/** Rejects focused tests and skips without a reason. */
 function checkTests(findings: Findings, masked: string): void {
   if (!findings.file.path.startsWith('test/')) return;
   const pattern =
@@ -196,8 +202,8 @@ function checkTests(findings: Findings, masked: string): void {
 export function checkFile(file: SourceFile): Violation[] {
   const findings = new Findings(file);
   const isPlaced = layerOf(file.path) !== undefined || file.path.startsWith('test/') || file.path === binEntry;
-  if (isCode.test(file.path) && !isPlaced) findings.add('place', 'in no layer of test/support/tidy-layers.ts', 1);
-  const isRuleText = file.path.startsWith('test/support/tidy-') || file.path === 'test/tidy.test.ts';
+  if (isCode.test(file.path) && !isPlaced) findings.add('layers', 'the file is in no layer of test/support/tidy/layers.ts', 1);
+  const isRuleText = file.path.startsWith('test/support/tidy/') || file.path === 'test/tidy.test.ts';
   if (!isRuleText) checkText(findings);
   if (isTypeScript.test(file.path)) {
     const masked = maskSource(file.text);
@@ -218,10 +224,10 @@ const topLevelAllowed = new Set(
   ].flat(),
 );
 
-/** Entries of the repository's top level that the design does not provide for. */
+/** Reports top-level entries that are not in the fixed list. */
 export function checkTopLevel(entries: readonly string[]): Violation[] {
-  const strange = entries.filter((entry) => !topLevelAllowed.has(entry));
-  return strange.map((path) => ({ path, line: 1, rule: 'top', message: 'the top level is fixed' }));
+  const unexpected = entries.filter((entry) => !topLevelAllowed.has(entry));
+  return unexpected.map((path) => ({ path, line: 1, rule: 'top', message: 'the top level is fixed' }));
 }
 
 /** Download addresses in a lockfile tie it to one machine's registry. */

@@ -4,8 +4,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { vi } from 'vitest';
 import { z } from 'zod';
-import { createRng } from '../../../node/base/rng.ts';
 import type { EndpointContext } from '../../../node/api/endpoint.ts';
+import { createRng } from '../../../node/base/rng.ts';
 import { createHlsSeries } from '../../../node/protocols/hls/metrics.ts';
 import { streamFields } from '../../../node/protocols/hls/options.ts';
 import { HlsViewerGroup, PlaybackSession } from '../../../node/protocols/hls/playback-session.ts';

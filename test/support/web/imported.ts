@@ -2,19 +2,19 @@
 // the HTTP client. The test supplies the captured values.
 
 import { ok } from '../../../node/base/errors.ts';
+import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { compileJourney } from '../../../node/endpoints/http/compile.ts';
 import type { HttpOptions } from '../../../node/endpoints/http/options.ts';
 import { callsIn } from '../../../node/endpoints/http/program.ts';
-import { renderRequest } from '../../../node/protocols/http/render.ts';
-import type { HttpRequest } from '../../../node/protocols/http/types.ts';
 import type { ValidScenario } from '../../../node/plan/scenario-types.ts';
 import { valuesFor } from '../../../node/plan/substitute.ts';
-import { createStatistics } from '../../../node/stats/stats.ts';
+import { renderRequest } from '../../../node/protocols/http/render.ts';
+import type { HttpRequest } from '../../../node/protocols/http/types.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { importScenario } from '../../../node/scenario/import/import-scenario.ts';
 import type { ImportedScenario, ImportOptions, ImportSource } from '../../../node/scenario/import/importer.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../node/base/yaml/problems.ts';
+import { createStatistics } from '../../../node/stats/stats.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 

@@ -5,7 +5,14 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { type OpenSsl, openSsl } from '../../../node/protocols/media/openssl.ts';
 import { createUdpNetwork } from '../../../node/protocols/media/udp/network.ts';
 import { createLinks } from '../../../node/protocols/webrtc/link/links.ts';
-import type { DataChannel, LinkFailure, LinkInit, LinkParameters, WebrtcLink, WebrtcLinks } from '../../../node/protocols/webrtc/link/types.ts';
+import type {
+  DataChannel,
+  LinkFailure,
+  LinkInit,
+  LinkParameters,
+  WebrtcLink,
+  WebrtcLinks,
+} from '../../../node/protocols/webrtc/link/types.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { createTimers } from '../../../node/runtime/worker/timers.ts';
 import { needFor } from '../prerequisites.ts';

@@ -20,12 +20,17 @@ import {
 } from '@livekit/protocol';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { wallNowMs } from '../../../node/adapters/clock.ts';
+import { rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
+import { extensionText, NO_EXTENSIONS } from '../../../node/protocols/media/codec/rtp-extensions.ts';
+import {
+  type RtcDescription,
+  type RtcSection,
+  readRtcDescription,
+  writeRtcDescription,
+} from '../../../node/protocols/media/sdp/sdp-webrtc.ts';
 import type { DataChannel, LinkInit, WebrtcLink } from '../../../node/protocols/webrtc/link/types.ts';
 import { answerSections, offerSections, RIDS } from '../../../node/protocols/webrtc/negotiation.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
-import { rtpPayloadStart } from '../../../node/protocols/media/codec/rtp.ts';
-import { extensionText, NO_EXTENSIONS } from '../../../node/protocols/media/codec/rtp-extensions.ts';
-import { type RtcDescription, type RtcSection, readRtcDescription, writeRtcDescription } from '../../../node/protocols/media/sdp/sdp-webrtc.ts';
 import { createAdmission } from '../../../node/runtime/worker/target-allowlist.ts';
 import { LinkHarness } from './link-harness.ts';
 

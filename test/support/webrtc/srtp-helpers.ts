@@ -1,8 +1,8 @@
 // SRTP wrappers that copy packets instead of working in place, and the ciphers available on this machine.
 
-import { openSsl } from '../../../node/protocols/media/openssl.ts';
 import { type MasterKey, SrtpReceiver, SrtpSender } from '../../../node/protocols/media/codec/srtp.ts';
 import { type CipherFactory, portableCipher, SRTP_SUITES, type SrtpSuite } from '../../../node/protocols/media/codec/srtp-cipher.ts';
+import { openSsl } from '../../../node/protocols/media/openssl.ts';
 
 /** The master key and salt from RFC 3711, B.3. */
 export const keyAndSalt = Buffer.from('e1f97a0d3e018be0d64fa32c06de41390ec675ad498afeebb6960b3aabe6', 'hex');

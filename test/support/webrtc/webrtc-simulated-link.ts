@@ -2,13 +2,13 @@
 // clock, and no sockets or encryption.
 
 import { createRng } from '../../../node/base/rng.ts';
-import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
 import type { LinkListener, WebrtcLink, WebrtcLinks } from '../../../node/protocols/webrtc/link/types.ts';
 import { PeerConnection } from '../../../node/protocols/webrtc/peer.ts';
 import { PUBLISH_PROFILES } from '../../../node/protocols/webrtc/profiles.ts';
 import { PeerScheduler } from '../../../node/protocols/webrtc/scheduler.ts';
 import { createPeerSeries } from '../../../node/protocols/webrtc/series.ts';
 import type { PairQuality, PublishProfile } from '../../../node/protocols/webrtc/types.ts';
+import type { Recorder, Tags } from '../../../node/stats/stats-types.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const STEP_MS = 5;

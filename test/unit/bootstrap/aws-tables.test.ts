@@ -4,13 +4,13 @@
 import { describe, expect, it } from 'vitest';
 import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { ec2BackoffMs, mapEc2Calls } from '../../../bootstrap/clouds/aws/calls.ts';
+import { codeOfStateReason, ec2ErrorRows, toEc2Error } from '../../../bootstrap/clouds/aws/errors.ts';
 import { identityUrlOf } from '../../../bootstrap/clouds/aws/identity.ts';
 import { placementsExcludedBy } from '../../../bootstrap/clouds/aws/launch.ts';
 import { stateOf } from '../../../bootstrap/clouds/aws/listing.ts';
-import { architectureOf, batchesOf, clientTokenOf, ec2PlacementsOf, imageOf } from '../../../bootstrap/clouds/aws/run-instances.ts';
 import { isRegion } from '../../../bootstrap/clouds/aws/partitions.ts';
 import { permissionRows, renderPolicy } from '../../../bootstrap/clouds/aws/permissions.ts';
-import { codeOfStateReason, ec2ErrorRows, toEc2Error } from '../../../bootstrap/clouds/aws/errors.ts';
+import { architectureOf, batchesOf, clientTokenOf, ec2PlacementsOf, imageOf } from '../../../bootstrap/clouds/aws/run-instances.ts';
 
 const order: CloudLaunchRequest = {
   runId: 'run1',

@@ -5,8 +5,8 @@
 import { describe, expect, it } from 'vitest';
 import type { CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
 import { launchFleet } from '../../../bootstrap/fleet.ts';
-import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { FleetComponents, FleetPart, FleetRecord } from '../../../bootstrap/fleet-record.ts';
+import { awaitSelfTermination, LIST_DELAY_MS_MAX, TEARDOWN_MS_MAX, terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import { parseLaunchRequest, parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
 import { CallKiller, Killed, type MemoryCloud, type MemoryCloudInit, memoryCloud } from '../../support/clouds/memory.ts';
 
@@ -105,7 +105,7 @@ describe('a fleet', () => {
     const earlier = records.get('r1') as FleetRecord;
     const written: FleetRecord[] = [];
     const journal = { ...components.journal, write: (record: FleetRecord) => void written.push(record) };
-    const second = [{ cloud: 'one', order: order('one-1', 1) }, ...parts.slice(1)];
+    const second = [{ cloud: 'one', request: order('one-1', 1) }, ...parts.slice(1)];
     expect(await launchFleet({ ...components, journal }, second, 3, forever, { earlier })).toMatchObject({ ok: true });
     expect(written.map(({ places, launched }) => [places.length, launched?.machines.length])).toEqual([
       [2, undefined],

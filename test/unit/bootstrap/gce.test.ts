@@ -4,7 +4,14 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Cloud, type CloudLaunchRequest, TAG_KEYS } from '../../../bootstrap/cloud.ts';
-import { firewallRuleName, gceInstanceName, imageOf, insertBody, instanceFrom, requestIdOf } from '../../../bootstrap/clouds/gce/instance.ts';
+import {
+  firewallRuleName,
+  gceInstanceName,
+  imageOf,
+  insertBody,
+  instanceFrom,
+  requestIdOf,
+} from '../../../bootstrap/clouds/gce/instance.ts';
 import { type FakeGoogle, startFakeGoogle } from '../../support/clouds/gce.ts';
 import { filter, gceLaunchRequest, listGce, never, openGce, region } from '../../support/clouds/gce-harness.ts';
 import { HOST_PROJECT, type Json } from '../../support/clouds/gce-project.ts';

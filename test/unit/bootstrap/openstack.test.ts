@@ -7,7 +7,14 @@ import { type Cloud, type CloudLaunchRequest, TAG_KEYS } from '../../../bootstra
 import { selfDeleteScript, withSelfDelete } from '../../../bootstrap/clouds/openstack/self-delete.ts';
 import { instanceFrom, SELF_DELETE_BYTES_MAX } from '../../../bootstrap/clouds/openstack/server.ts';
 import { type FakeOpenStack, type OpenStackVariant, startFakeOpenStack } from '../../support/clouds/openstack.ts';
-import { componentsOf, environmentOf, openOn, openStackLaunchRequest, regionOf, typeOfKind } from '../../support/clouds/openstack-harness.ts';
+import {
+  componentsOf,
+  environmentOf,
+  openOn,
+  openStackLaunchRequest,
+  regionOf,
+  typeOfKind,
+} from '../../support/clouds/openstack-harness.ts';
 import { IMAGE_ID, type Json, novaError, OpenStackError } from '../../support/clouds/openstack-project.ts';
 
 const never = new AbortController().signal;

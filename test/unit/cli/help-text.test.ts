@@ -2,10 +2,10 @@
 
 import { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
-import { command as completionCommand } from '../../../node/cli/commands/completion.ts';
-import { completionScripts } from '../../../node/cli/completion-scripts.ts';
 import { PathArgument } from '../../../node/app/options/path-argument.ts';
 import { commandTable } from '../../../node/cli/command-table.ts';
+import { command as completionCommand } from '../../../node/cli/commands/completion.ts';
+import { completionScripts } from '../../../node/cli/completion-scripts.ts';
 
 const commands = [
   completionCommand(),

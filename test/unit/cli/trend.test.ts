@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { run } from '../../../node/cli/commands/trend.ts';
 import { twoTailedPValue } from '../../../node/results/compare/student.ts';
-import { summarize } from '../../../node/results/summary/summary.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../node/results/summary/summary.ts';
 import type { Trend } from '../../../node/results/trend/types.ts';
 import { sampleAggregate, sampleFacts } from '../../support/results/sample-run.ts';
 

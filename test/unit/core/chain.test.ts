@@ -8,8 +8,8 @@ import { coordinatorsIn } from '../../../node/core/leadership.ts';
 import type { Entry } from '../../../node/core/messages.ts';
 import { majority } from '../../../node/core/quorum.ts';
 import type { NodeLossPolicy } from '../../../node/plan/plan-types.ts';
-import { SEED } from '../../support/swarm/core-arbitraries.ts';
 import { createLogBuilder, factsOf, type LogBuilder } from '../../support/log-builder.ts';
+import { SEED } from '../../support/swarm/core-arbitraries.ts';
 import { planOf, shardOf } from '../../support/swarm/story.ts';
 
 const NODES = ['a', 'b', 'c', 'd', 'e'];

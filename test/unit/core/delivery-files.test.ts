@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { createRng } from '../../../node/base/rng.ts';
+import { decodeBatch, decodeDelivery, encodeDelivery } from '../../../node/core/codec/delivery-codec.ts';
 import { DELIVERY_LIMITS, type DeliveryMessage, type WindowBatch, type WindowsMessage } from '../../../node/core/delivery/messages.ts';
 import { openBatchLog } from '../../../node/runtime/statistics/batch-log.ts';
-import { decodeBatch, decodeDelivery, encodeDelivery } from '../../../node/core/codec/delivery-codec.ts';
 
 const frame = (number: number) => ({ number, payload: new Uint8Array(40).fill(number), proof: new Uint8Array(64).fill(7) });
 const signature = new Uint8Array(64).fill(9);

@@ -2,9 +2,9 @@
 
 import { describe, expect, it } from 'vitest';
 import { identityFromSeed } from '../../../node/adapters/identity.ts';
-import type { NodeWindow, ProvenFrame, WindowBatch } from '../../../node/core/delivery/messages.ts';
-import { createProofs, createProver, ed25519Keys } from '../../../node/core/codec/delivery-proofs.ts';
 import { publicKeyOfNode } from '../../../node/base/binary/ed25519.ts';
+import { createProofs, createProver, ed25519Keys } from '../../../node/core/codec/delivery-proofs.ts';
+import type { NodeWindow, ProvenFrame, WindowBatch } from '../../../node/core/delivery/messages.ts';
 
 const identityOf = (fill: number) => identityFromSeed(new Uint8Array(32).fill(fill));
 const [author, voter, other] = [identityOf(1), identityOf(2), identityOf(3)];

@@ -1,10 +1,10 @@
 // Tests which voter a node sends its windows to, and which windows the coordinator lists as missing.
 
 import { describe, expect, it } from 'vitest';
+import { deliveryViewOf } from '../../../node/core/delivery/view.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import type { NodeState } from '../../../node/core/state.ts';
 import { missingWindowsOf } from '../../../node/core/window-tracking.ts';
-import { deliveryViewOf } from '../../../node/core/delivery/view.ts';
 import { createSingleNode } from '../../support/swarm/single-node.ts';
 
 const VOTERS = ['v0', 'v1', 'v2', 'v3', 'v4'];

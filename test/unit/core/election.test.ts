@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { Entry, NodeId, VoteRequest } from '../../../node/core/messages.ts';
-import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../../support/swarm/single-node.ts';
 
 const { leaseMs, electionStepMs } = DEFAULT_TIMING;
 /** The node under test is b. The founder a led term 1, and its two decisions made the five nodes the committee. */

@@ -1,11 +1,11 @@
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { describe, expect, it } from 'vitest';
 import { makeIdentity, verifyByKey, verifyByNode } from '../../../node/adapters/identity.ts';
-import type { EntryDraft } from '../../../node/core/messages.ts';
+import { isSignedCommand, signCommand } from '../../../node/core/codec/command-signing.ts';
 import { createEntryCodec, ENTRY_BYTES_MAX } from '../../../node/core/codec/entry-codec.ts';
 import { createMessageCodec } from '../../../node/core/codec/message-codec.ts';
 import { wireBodyOf } from '../../../node/core/codec/node-role.ts';
-import { isSignedCommand, signCommand } from '../../../node/core/codec/command-signing.ts';
+import type { EntryDraft } from '../../../node/core/messages.ts';
 import { author, entryCodec, operator, SWARM, sampleBodies, sampleEntries, sampleOrders } from '../../support/swarm/wire-samples.ts';
 
 const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] }): string =>

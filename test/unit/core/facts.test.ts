@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { hasLeft } from '../../../node/core/leader.ts';
-import { createSingleNode } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, factsOf } from '../../support/log-builder.ts';
+import { createSingleNode } from '../../support/swarm/single-node.ts';
 
 describe('facts', () => {
   it('clear the released shards of a node when it rejoins, but not those of other nodes', () => {

@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { Entry, Manifest } from '../../../node/core/messages.ts';
-import { createSingleNode, type SingleNode, VOTERS } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
+import { createSingleNode, type SingleNode, VOTERS } from '../../support/swarm/single-node.ts';
 import { createStory, manifestOf, STORY_PLAN, signedForTests } from '../../support/swarm/story.ts';
 
 const { graceMs, formMsMax, leaseMs, stopMs, flushMs } = DEFAULT_TIMING;

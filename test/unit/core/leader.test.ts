@@ -6,8 +6,8 @@ import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import { actingUntilMs } from '../../../node/core/leader.ts';
 import type { Message, NodeId } from '../../../node/core/messages.ts';
 import { isActing } from '../../../node/core/view.ts';
-import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS, written } from '../../support/swarm/single-node.ts';
 import { STORY_PLAN } from '../../support/swarm/story.ts';
 
 const { leaseMs, ownerLeaseMs, stopMs, downMarginMs } = DEFAULT_TIMING;

@@ -6,7 +6,16 @@ import { nextHeader } from '../../../node/core/log.ts';
 import type { EndReason, EntryOf, Manifest, NodeId } from '../../../node/core/messages.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import { unplaceableCause } from '../../../node/runtime/statistics/run-facts.ts';
-import { createStory, manifestOf, planOf, STORY_PLAN, type Story, sealForTests, shardOf, signedForTests } from '../../support/swarm/story.ts';
+import {
+  createStory,
+  manifestOf,
+  planOf,
+  STORY_PLAN,
+  type Story,
+  sealForTests,
+  shardOf,
+  signedForTests,
+} from '../../support/swarm/story.ts';
 
 function submit(story: Story, over: Partial<Manifest> = {}): void {
   story.until(100);

@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import { refOf } from '../../../node/core/facts.ts';
 import type { Entry, Message } from '../../../node/core/messages.ts';
-import { createSingleNode, type SingleNode, sentTo, VOTERS } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS } from '../../support/swarm/single-node.ts';
 import { planOf, shardOf } from '../../support/swarm/story.ts';
 
 const { ownerLeaseMs } = DEFAULT_TIMING;

@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { CORE_LIMITS, DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { Entry, NodeId } from '../../../node/core/messages.ts';
-import { createSingleNode, type SingleNode, sentTo, VOTERS } from '../../support/swarm/single-node.ts';
 import { createLogBuilder, type LogBuilder } from '../../support/log-builder.ts';
+import { createSingleNode, type SingleNode, sentTo, VOTERS } from '../../support/swarm/single-node.ts';
 
 const { syncMs, syncIdleMs } = DEFAULT_TIMING;
 

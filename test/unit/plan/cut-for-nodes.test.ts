@@ -4,12 +4,12 @@
 import { describe, expect, it } from 'vitest';
 import { type Assignment, assign, placeShards } from '../../../node/core/assign.ts';
 import type { RosterMember } from '../../../node/core/messages.ts';
-import { areValidShardCounts, shardForNodes } from '../../../node/plan/shard-for-nodes.ts';
 import { expandShard, makePlan, SHARDS_MAX, stripeCounts, withStripes } from '../../../node/plan/plan.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../../node/plan/scenario-types.ts';
-import { memberOf } from '../../support/swarm/core-arbitraries.ts';
+import { areValidShardCounts, shardForNodes } from '../../../node/plan/shard-for-nodes.ts';
 import { scenarioOf } from '../../support/scenarios.ts';
+import { memberOf } from '../../support/swarm/core-arbitraries.ts';
 
 function plannedOf(groups: readonly [endpoints: number, more?: Partial<ValidGroup>][], more: Partial<ValidScenario> = {}) {
   const all = groups.flatMap(([toLevel, group], index) => {

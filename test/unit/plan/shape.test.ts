@@ -2,7 +2,6 @@
 
 import { describe, expect, it } from 'vitest';
 import { evenPoints, forEachArrival, poissonPoints } from '../../../node/plan/arrivals.ts';
-import type { LoadSegment } from '../../../node/plan/scenario-types.ts';
 import {
   curveEndMs,
   curvePeak,
@@ -13,6 +12,7 @@ import {
   segmentsOf,
   wantedSlots,
 } from '../../../node/plan/load-profile.ts';
+import type { LoadSegment } from '../../../node/plan/scenario-types.ts';
 
 const S = 1000;
 

@@ -2,13 +2,13 @@
 // a `%`.
 
 import { describe, expect, it } from 'vitest';
+import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
-import { createStatistics } from '../../../node/stats/stats.ts';
 import { evaluateThresholds } from '../../../node/results/summary/threshold-eval.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../node/base/yaml/problems.ts';
+import { createStatistics } from '../../../node/stats/stats.ts';
 import { makeWindow } from '../../support/results/windows.ts';
 
 const types = await loadEndpointTypes();

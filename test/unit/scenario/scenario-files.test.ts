@@ -5,13 +5,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { planFaults, readHosts } from '../../../node/app/plan/fault-plan.ts';
+import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
-import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
+import { loadFaultTypes } from '../../../node/runtime/registry/fault-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { editorSchema, editorSchemaText } from '../../../node/scenario/json-schema.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { STARTER_TYPES, starterText } from '../../../node/scenario/starter.ts';
 
 const folder = fileURLToPath(new URL('../../../scenarios/', import.meta.url));

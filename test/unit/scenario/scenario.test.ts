@@ -404,7 +404,7 @@ describe('malformed input', () => {
     ['a: [', 'scenario.yaml:1:'],
     ['a: b: c', 'scenario.yaml:1:'],
     ['a: { b: ${vars.x} }', "within { } quote it: '${...}'"],
-    ['description: 0049171', "quote it to keep '0049171'"],
+    ['description: 0049171', "quote it: '0049171'"],
     ['a: !!js/function x', 'Unresolved tag'],
     ['a: 1\n\tb: 2', 'indent with spaces'],
     ['a: 1\n---\nb: 2', 'a file holds one scenario'],

@@ -2,11 +2,11 @@
 // commented-out suggestions enabled.
 
 import { describe, expect, it } from 'vitest';
+import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { addressStarter } from '../../../node/scenario/starter.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];

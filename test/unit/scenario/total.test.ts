@@ -1,12 +1,12 @@
 // Tests scaling the total load with `total:` or flags, and scenarios generated from a URL.
 
 import { describe, expect, it } from 'vitest';
-import { makePlan } from '../../../node/plan/plan.ts';
+import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { curvePeak } from '../../../node/plan/load-profile.ts';
+import { makePlan } from '../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../node/runtime/registry/endpoint-registry.ts';
 import { NO_FILES } from '../../../node/scenario/endpoint-kind.ts';
 import { parseScenario } from '../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../node/base/yaml/problems.ts';
 import { isAddress, quickRun, quickScenario } from '../../../node/scenario/quick.ts';
 import { type LoadTotal, writeTotal } from '../../../node/scenario/total.ts';
 

@@ -1,11 +1,11 @@
 // Tests whether higher or lower is better for each metric, and that the summary shows the worse tail.
 
 import { expect, it } from 'vitest';
+import { peerMetrics } from '../../../node/protocols/webrtc/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import { categoriesOf } from '../../../node/results/summary/summary-metrics.ts';
 import { betterDirectionOf } from '../../../node/stats/direction.ts';
 import { createStatistics } from '../../../node/stats/stats.ts';
-import { categoriesOf } from '../../../node/results/summary/summary-metrics.ts';
-import { peerMetrics } from '../../../node/protocols/webrtc/metrics.ts';
 
 it.each([
   ['hls_stalled', 'rate', 'percent', 'less'],

@@ -2,14 +2,14 @@
 // aggregate.
 
 import { expect, it } from 'vitest';
-import { beginReading } from '../../../node/results/sources/shared/reading-builder.ts';
-import { metricSource } from '../../../node/results/sources/nodes.ts';
+import { createMachineMeter } from '../../../node/faults/scout/meters/load-machine.ts';
 import { addWindowToAggregate, createAggregate } from '../../../node/results/aggregate/aggregate.ts';
+import type { NodeSummary } from '../../../node/results/schemas/summary-types.ts';
+import { metricSource } from '../../../node/results/sources/nodes.ts';
+import { beginReading } from '../../../node/results/sources/shared/reading-builder.ts';
 import { MACHINE_ROW } from '../../../node/stats/machine-rows.ts';
 import type { Series, Window } from '../../../node/stats/stats-types.ts';
-import type { NodeSummary } from '../../../node/results/schemas/summary-types.ts';
 import { decodeWindow, encodeWindow } from '../../../node/stats/window-codec.ts';
-import { createMachineMeter } from '../../../node/faults/scout/meters/load-machine.ts';
 import { makeWindow } from '../../support/results/windows.ts';
 
 const procAt = (at: number): Record<string, string> => ({

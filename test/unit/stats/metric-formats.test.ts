@@ -3,16 +3,16 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createHistogram, encodeHistogram, recordInHistogram } from '../../../node/stats/histogram.ts';
-import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../../node/stats/metrics/metric-families.ts';
-import { exportedNameOf, labelsOf } from '../../../node/stats/metrics/metric-names.ts';
-import type { MetricSnapshot } from '../../../node/stats/metrics/metric-snapshot.ts';
-import type { MetricDeclaration, Series, Window } from '../../../node/stats/stats-types.ts';
 import { otlpMetrics, otlpRejection } from '../../../node/results/outputs/codec/otlp-metrics.ts';
 import { prometheusText } from '../../../node/results/outputs/codec/prometheus-text.ts';
 import { createProtobufWriter } from '../../../node/results/outputs/codec/protobuf-writer.ts';
 import { remoteWriteBodies } from '../../../node/results/outputs/codec/remote-write.ts';
 import { snappyBlock } from '../../../node/results/outputs/codec/snappy.ts';
+import { createHistogram, encodeHistogram, recordInHistogram } from '../../../node/stats/histogram.ts';
+import { addWindowToFamilies, createFamilies, FAMILY_LIMITS } from '../../../node/stats/metrics/metric-families.ts';
+import { exportedNameOf, labelsOf } from '../../../node/stats/metrics/metric-names.ts';
+import type { MetricSnapshot } from '../../../node/stats/metrics/metric-snapshot.ts';
+import type { MetricDeclaration, Series, Window } from '../../../node/stats/stats-types.ts';
 import { readExposition } from '../../support/results/exposition.ts';
 import { readSnappy, readWriteRequest } from '../../support/results/remote-write-reader.ts';
 import { makeWindow } from '../../support/results/windows.ts';

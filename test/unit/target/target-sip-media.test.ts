@@ -8,7 +8,12 @@ import { createReception, recordPacket, takeReport } from '../../../node/target/
 import { readCompound } from '../../../node/target/calls/rtcp-response.ts';
 import { TONES } from '../../../node/target/calls/tone.ts';
 import { drawAt, RANDOM_STREAMS } from '../../../node/target/random.ts';
-import { createTargetSipHarness, createTargetTestNetwork, establishCall, type TargetSipHarness } from '../../support/sip/target-sip-harness.ts';
+import {
+  createTargetSipHarness,
+  createTargetTestNetwork,
+  establishCall,
+  type TargetSipHarness,
+} from '../../support/sip/target-sip-harness.ts';
 import { header, rtp, sdpText, senderReport, withSdp } from '../../support/sip/target-sip-messages.ts';
 
 const labs: TargetSipHarness[] = [];

@@ -1,7 +1,6 @@
 // Tests the pure parts of the target: seeded randomness, the gate, options, meeting state and the room protocol.
 
 import { describe, expect, test } from 'vitest';
-import { drawAt, RANDOM_STREAMS } from '../../../node/target/random.ts';
 import { isLoopback } from '../../../node/target/control.ts';
 import { beginRequest, createCounters, endRequest, statsOf } from '../../../node/target/counters.ts';
 import { admitRequest, createGate, faultAt } from '../../../node/target/gate.ts';
@@ -17,6 +16,7 @@ import {
   userOfLoginToken,
 } from '../../../node/target/meetings.ts';
 import { checkOptions, checkSettings, DEFAULT_OPTIONS, settingsOf } from '../../../node/target/options.ts';
+import { drawAt, RANDOM_STREAMS } from '../../../node/target/random.ts';
 import { parseClientMessage } from '../../../node/target/room-protocol.ts';
 
 const SETTINGS = settingsOf(DEFAULT_OPTIONS);

@@ -9,9 +9,9 @@ import { pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { childEnvironment, environmentVariable, quiltVariables } from '../../../node/adapters/environment.ts';
+import { registryFiles, scan } from '../../../node/api/registry-scan.ts';
 import { findExecutable } from '../../../node/app/doctor/checks.ts';
 import { entryPaths } from '../../../node/app/entry-paths.ts';
-import { registryFiles, scan } from '../../../node/api/registry-scan.ts';
 import { type BenchResult, quantile, resultLine } from '../../../tools/bench-helpers.ts';
 import { needOf } from '../../support/prerequisites.ts';
 

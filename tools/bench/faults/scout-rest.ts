@@ -9,8 +9,8 @@ import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { sumOf } from '../../../node/faults/scout/meters/meter.ts';
 import { numberAfter } from '../../../node/faults/scout/meters/proc-text.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { kill, pidOf, type SwarmHarness, sleep, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'CPU and memory of a scout that monitors its host and injects no faults';

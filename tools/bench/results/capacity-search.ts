@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { Sizing } from '../../../node/results/capacity/types.ts';
 import { quickScenario } from '../../../node/scenario/quick.ts';
-import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { startTarget } from '../../../node/target/target.ts';
+import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'error of the capacity that `size` finds, against the known capacity of the embedded target';

@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../node/core/messages.ts';
 import type { ShardId } from '../../../node/plan/plan-types.ts';
-import { decodeWindow } from '../../../node/stats/window-codec.ts';
 import { RUN_FILES, readWindows } from '../../../node/runtime/run-folder.ts';
+import { decodeWindow } from '../../../node/stats/window-codec.ts';
 
 export interface ClaimSpan {
   readonly claim: string;

@@ -5,9 +5,9 @@
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { environmentVariable } from '../../../node/adapters/environment.ts';
 import { err, out } from '../../../node/adapters/terminal.ts';
+import { openArtifactStore } from '../../../node/app/options/artifact-store.ts';
 import { startCollector } from '../../../node/results/artifacts/collector.ts';
 import { writeManifest } from '../../../node/results/artifacts/manifest-writer.ts';
-import { openArtifactStore } from '../../../node/app/options/artifact-store.ts';
 import { createRuntimeClock } from '../../../node/runtime/runtime-clock.ts';
 
 export interface UploadCost {

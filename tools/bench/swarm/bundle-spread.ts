@@ -13,8 +13,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { ProgramBundle } from '../../../bootstrap/bundle/program-bundle.ts';
+import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { startLiveStream } from '../web/hls-density/stream.ts';
 import { withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { startLiveStream } from '../web/hls-density/stream.ts';
 
 export const about = 'runs that pass when 2,000 HTTP users start at once against nginx';
 

@@ -7,8 +7,8 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { startRecordingTarget } from '../shared/recording-target.ts';
 import { type HarnessProcess, type SwarmHarness, ticketOf, withSwarmHarness } from '../../lab/swarm-harness.ts';
+import { startRecordingTarget } from '../shared/recording-target.ts';
 
 export const minutesMax = 90;
 export const about = 'local runs that lose quorum on a tenfold overloaded machine, compared with nodes that vote';

@@ -13,8 +13,17 @@ import { WITNESS_WAIT_MS } from '../../../node/core/exit-conditions.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import type { StatusView } from '../../../node/runtime/control-handler.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import {
+  type HarnessProcess,
+  kill,
+  pidOf,
+  type SwarmHarness,
+  statusOf,
+  ticketOf,
+  until,
+  withSwarmHarness,
+} from '../../lab/swarm-harness.ts';
 import { type RecordingTarget, startRecordingTarget } from '../shared/recording-target.ts';
-import { type HarnessProcess, kill, pidOf, type SwarmHarness, statusOf, ticketOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about =
   'time from kill -9 of the coordinator until all processes exit (terminate), or a new coordinator sends heartbeats (reelect)';

@@ -15,9 +15,6 @@ import { isJoint } from '../../../node/core/quorum.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
 import { RUN_FILES } from '../../../node/runtime/run-folder.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { REGIONS, SenderFleet } from './ingest-1000/fleet.ts';
-import type { VoterSample } from './ingest-1000/probe.ts';
-import { CHECKED_METRIC, recordWindows, replayedScenario } from './ingest-1000/recording.ts';
 import {
   type HarnessProcess,
   kill,
@@ -29,6 +26,9 @@ import {
   until,
   withSwarmHarness,
 } from '../../lab/swarm-harness.ts';
+import { REGIONS, SenderFleet } from './ingest-1000/fleet.ts';
+import type { VoterSample } from './ingest-1000/probe.ts';
+import { CHECKED_METRIC, recordWindows, replayedScenario } from './ingest-1000/recording.ts';
 
 export const about = "1,000 senders of real windows, slow syncs and a killed voter: percent of a core used by the coordinator's event loop";
 export const minutesMax = 30;

@@ -9,12 +9,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Cloud, CloudLaunchRequest } from '../../../bootstrap/cloud.ts';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { type Fleet, launchFleet } from '../../../bootstrap/fleet.ts';
-import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import type { FleetComponents, FleetPart } from '../../../bootstrap/fleet-record.ts';
+import { terminateFleet } from '../../../bootstrap/fleet-teardown.ts';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import { createRuntimeClock, wait } from '../../../node/runtime/runtime-clock.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 

@@ -11,10 +11,9 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { SavedFacts } from '../../../node/results/aggregate/summary-facts.ts';
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { decodeWindow } from '../../../node/stats/window-codec.ts';
 import { RUN_FILES, readWindows } from '../../../node/runtime/run-folder.ts';
+import { decodeWindow } from '../../../node/stats/window-codec.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
-import { type BridgeNetwork, openBridgeNetwork } from '../shared/bridge-network.ts';
 import {
   type HarnessProcess,
   kill,
@@ -27,6 +26,7 @@ import {
   until,
   withSwarmHarness,
 } from '../../lab/swarm-harness.ts';
+import { type BridgeNetwork, openBridgeNetwork } from '../shared/bridge-network.ts';
 
 export const about = 'requests served by the target that the report neither counts nor explains, after each kind of loss';
 

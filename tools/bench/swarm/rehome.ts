@@ -11,9 +11,9 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { StatusNode } from '../../../node/runtime/control-handler.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { type HarnessProcess, kill, pidOf, type SwarmHarness, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type Arrival, type RecordingTarget, startRecordingTarget } from '../shared/recording-target.ts';
 import { overlapOf, readRunClaims } from '../shared/run-claims.ts';
-import { type HarnessProcess, kill, pidOf, type SwarmHarness, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'time from kill -9 of an ordinary node until all its shards run elsewhere, with default leases';
 

@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../../bench-helpers.ts';
+import { kill, type SwarmHarness, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 import { type RecordingTarget, startRecordingTarget } from '../shared/recording-target.ts';
 import { readRunClaims } from '../shared/run-claims.ts';
-import { kill, type SwarmHarness, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
 
 export const about = 'p99 start skew between nodes on one machine, against the skew within one node';
 

@@ -37,7 +37,7 @@ interface Child {
 }
 
 function start(file: string, args: readonly string[], additions: Readonly<Record<string, string>> = {}): Child {
-  const path = fileURLToPath(new URL(`kit/${file}`, import.meta.url));
+  const path = fileURLToPath(new URL(`../shared/${file}`, import.meta.url));
   const child = spawn(process.execPath, [path, ...args], { stdio: ['pipe', 'pipe', 'inherit'], env: childEnvironment(additions) });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const ended = new Promise<void>((resolve) => child.once('exit', () => resolve()));

@@ -9,8 +9,8 @@ import { fileURLToPath } from 'node:url';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../../bench-helpers.ts';
-import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
 import { startStandaloneWorker } from '../shared/one-worker.ts';
+import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
 
 export const about = 'viewers of a 1 Mbit/s stream per core, compared with reading the bodies with undici';
 

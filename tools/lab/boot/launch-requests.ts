@@ -3,15 +3,15 @@
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
 import { type BundleServer, serveBundle } from '../../../bootstrap/bundle/server.ts';
 import type { CloudType } from '../../../bootstrap/cloud.ts';
+import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
 import type { FleetPart } from '../../../bootstrap/fleet-record.ts';
 import { parseLaunchRequests } from '../../../bootstrap/launch-request.ts';
-import { type ProgramBundle, packProgram } from '../../../bootstrap/bundle/program-bundle.ts';
-import type { Result } from '../../../node/base/errors.ts';
-import { fleetPartsOf } from '../../../node/app/launch/requests.ts';
 import { makeRunId } from '../../../node/app/control/operator.ts';
-import { loadCloudType } from '../../../bootstrap/cloud-registry.ts';
+import { fleetPartsOf } from '../../../node/app/launch/requests.ts';
+import type { Result } from '../../../node/base/errors.ts';
 
 export interface LabServedProgram {
   readonly bundle: ProgramBundle;

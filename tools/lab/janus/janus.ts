@@ -6,8 +6,8 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createVethLink, missingForVethLink } from './veth-link.ts';
 import { ADMIN_PORT, ADMIN_SECRET, janusConfigFiles, SOCKET_PORT } from './configuration.ts';
+import { createVethLink, missingForVethLink } from './veth-link.ts';
 
 export interface Janus {
   readonly pid: number;

@@ -7,9 +7,9 @@ import { existsSync, renameSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { err, out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
-import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../swarm-harness.ts';
 import { type LabHost, type LabNetwork, missingForNetwork, openNetwork } from '../network.ts';
 import { type ScoutedSwarm, startScoutedSwarm } from '../scouted-swarm.ts';
+import { kill, type SwarmHarness, sleep, until, withSwarmHarness } from '../swarm-harness.ts';
 
 const STORE_PORT = '6379';
 const POLL_MS = 200;

@@ -3,9 +3,9 @@
 // node that appended `done` is missing, and a lost node's windows are counted if a surviving voter holds them.
 
 import { contiguousUpTo, hasNumber, holesUpTo } from '../../../node/base/number-set.ts';
+import type { WindowRange } from '../../../node/core/delivery/messages.ts';
 import type { MissingWindows } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
-import type { WindowRange } from '../../../node/core/delivery/messages.ts';
 import { isMerging } from '../delivery.ts';
 import { numbersOf } from '../disk.ts';
 import { isUnknownToSwarm, isUp, type SimNode, type SimWorld } from '../world.ts';

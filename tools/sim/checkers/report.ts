@@ -4,8 +4,8 @@
 // everything must have no further reasons.
 
 import type { Summary } from '../../../node/results/schemas/summary-types.ts';
-import { type GroundTruth, type GroupGroundTruth, groundTruthOf, loadSpan, STEP_MS } from '../ground-truth.ts';
 import { finalReport } from '../final-report.ts';
+import { type GroundTruth, type GroupGroundTruth, groundTruthOf, loadSpan, STEP_MS } from '../ground-truth.ts';
 import { isUnknownToSwarm, type SimNode, type SimWorld } from '../world.ts';
 import { type Checker, type EvaluateEffect, failGuarantee } from './checker.ts';
 

@@ -5,12 +5,12 @@
 import { DEFAULT_TIMING } from '../../../node/core/config.ts';
 import type { Manifest } from '../../../node/core/messages.ts';
 import type { NodeLossPolicy, Plan } from '../../../node/plan/plan-types.ts';
-import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import { DRIFT_MAX } from '../clock.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
+import type { NetworkSpec, NodeSpec, SimSpec } from '../spec.ts';
 import { ALL_FAULTS, drawFaults, HARMLESS_FAULTS } from './draw-faults.ts';
 import { drawPlan } from './draw-plan.ts';
 import { withVariants } from './draw-variants.ts';
-import type { NetworkSpec, NodeSpec, SimSpec } from '../spec.ts';
 
 interface Sizes {
   readonly loadNodes: number;

@@ -2,10 +2,10 @@
 // node count, the large-swarm protocol, and one of three fault schedules with a known outcome.
 
 import { COORDINATOR_TIMEOUT_MS, timingFor } from '../../../node/core/config.ts';
-import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import { drawCosts } from '../costs.ts';
-import { ALL_FAULTS, drawFaults } from './draw-faults.ts';
+import { createSimRandom, RANDOM_STREAM, type SimRandom } from '../random.ts';
 import { type FaultKind, type FaultSpec, founderOf, type NodeSpec, type SimFaultTarget, type SimSpec } from '../spec.ts';
+import { ALL_FAULTS, drawFaults } from './draw-faults.ts';
 
 /** In a seed without faults, every node has joined and the committee is in place by this time. */
 const FORMED_MS = 20_000;

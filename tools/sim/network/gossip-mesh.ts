@@ -5,9 +5,9 @@
 
 import type { Gossip } from '../../../node/core/messages.ts';
 import { COST_MS, type CostSpec, oneWayMs } from '../costs.ts';
+import { isUp, type SimNode, type SimWorld } from '../world.ts';
 import { messageBytes } from './message-size.ts';
 import { receiveCostMs, transitMs } from './wan.ts';
-import { isUp, type SimNode, type SimWorld } from '../world.ts';
 
 const D = 4;
 const D_LOW = 3;

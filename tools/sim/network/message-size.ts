@@ -1,8 +1,8 @@
 // Estimates the wire size of messages. Log entries are encoded with the real codec; other sizes are estimated from the
 // fields.
 
-import type { Entry, Gossip, Message } from '../../../node/core/messages.ts';
 import { createEntryCodec } from '../../../node/core/codec/entry-codec.ts';
+import type { Entry, Gossip, Message } from '../../../node/core/messages.ts';
 
 /** Size of a short message, including framing. */
 const ENVELOPE_BYTES = 100;

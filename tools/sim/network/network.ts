@@ -7,10 +7,10 @@
 
 import type { Gossip, Message, NodeId } from '../../../node/core/messages.ts';
 import type { SimWork } from '../event-loop.ts';
+import { isUp, type SimNode, type SimWorld } from '../world.ts';
 import { addPeer, floodMesh, removePeer } from './gossip-mesh.ts';
 import { messageBytes } from './message-size.ts';
 import { deliverAfter, pairKey, receiveCostMs, simulateHandshake, transitMs } from './wan.ts';
-import { isUp, type SimNode, type SimWorld } from '../world.ts';
 
 export interface SimNetwork {
   readonly size: number;

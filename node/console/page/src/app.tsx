@@ -4,14 +4,14 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Banner } from './banner.tsx';
 import { Catapult } from './catapult/catapult.tsx';
-import { type ConnectionState, useModel } from './state/model.ts';
 import { Loading, type Tab, Tabs } from './components/components.tsx';
-import { goTo, useRoute } from './state/route.ts';
 import { RunsTab } from './runs.tsx';
 import { Scoreboard } from './scoreboard/scoreboard.tsx';
-import { refreshSession } from './state/session.ts';
 import { ShareButton } from './share.tsx';
+import { type ConnectionState, useModel } from './state/model.ts';
+import { goTo, useRoute } from './state/route.ts';
 import { footerTextOf, initialViewOf, RUN_STATUS_LABELS, type RunStatus, runStatusOf, titleOf } from './state/run-status.ts';
+import { refreshSession } from './state/session.ts';
 import { currentTheme, setTheme, type Theme } from './state/theme.ts';
 
 const themes: ReadonlyArray<readonly [Theme, string]> = [

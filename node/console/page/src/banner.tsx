@@ -1,11 +1,11 @@
 // The banner shown when the connection to the console is lost or the swarm is unreachable. The last known data stays
 // visible below it. A finished run gets no banner; see console/page/src/scoreboard/end-note.tsx.
 
+import { UntrustedText } from './components/components.tsx';
 import { formatWallTime } from './scoreboard/end-note.tsx';
 import type { PageModel } from './state/model.ts';
-import { UntrustedText } from './components/components.tsx';
-import { retryNow } from './state/socket.ts';
 import { isServedByNode } from './state/run-status.ts';
+import { retryNow } from './state/socket.ts';
 
 function ConnectionLost({ retryMs }: { retryMs: number }) {
   return (

@@ -3,10 +3,10 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import type { RerunView } from '../../protocol.ts';
-import { api } from './state/api.ts';
-import { ConfirmDialog } from './components/confirm-dialog.tsx';
 import { CostTable, LaunchProblems } from './catapult/cost-table.tsx';
 import { ErrorNotice } from './components/components.tsx';
+import { ConfirmDialog } from './components/confirm-dialog.tsx';
+import { api } from './state/api.ts';
 import { goTo } from './state/route.ts';
 import { displayText } from './state/text.ts';
 

@@ -3,21 +3,21 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import { shellJoin } from '../../../base/shell-quote.ts';
-import type { Summary } from '../../../results/schemas/summary-types.ts';
-import { formatDuration } from '../../../stats/units.ts';
 import { outcomeOf } from '../../../results/render/view/outcome.ts';
 import { olderFirst } from '../../../results/render/view/run-pairs.ts';
+import type { Summary } from '../../../results/schemas/summary-types.ts';
+import { formatDuration } from '../../../stats/units.ts';
 import type { RunRow } from '../../protocol.ts';
+import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
+import { EndedRun } from './report/ended-run.tsx';
+import { outcomeTone } from './report/report.tsx';
+import { ReportDownload } from './report/report-download.tsx';
+import { RunComparison } from './report/run-comparison.tsx';
 import { RerunDialog } from './rerun-dialog.tsx';
 import { ApiError, api } from './state/api.ts';
 import { type ChartedRun, createStoredChartedRun } from './state/charted-run.ts';
-import { RunComparison } from './report/run-comparison.tsx';
-import { EndedRun } from './report/ended-run.tsx';
 import { useRefreshKey } from './state/freshness.ts';
 import { updateModel, useModel } from './state/model.ts';
-import { Card, Chip, CommandLine, ErrorNotice, Loading, UntrustedText } from './components/components.tsx';
-import { outcomeTone } from './report/report.tsx';
-import { ReportDownload } from './report/report-download.tsx';
 import { goTo } from './state/route.ts';
 import { displayText, NONE } from './state/text.ts';
 

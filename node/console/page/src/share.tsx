@@ -2,10 +2,10 @@
 
 import { useState } from 'preact/hooks';
 import type { ShareView } from '../../protocol.ts';
-import { api } from './state/api.ts';
-import { ConfirmDialog } from './components/confirm-dialog.tsx';
-import { after } from './state/browser.ts';
 import { ErrorNotice } from './components/components.tsx';
+import { ConfirmDialog } from './components/confirm-dialog.tsx';
+import { api } from './state/api.ts';
+import { after } from './state/browser.ts';
 
 export function ShareButton() {
   const [made, setMade] = useState<ShareView | null>(null);

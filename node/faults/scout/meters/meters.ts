@@ -4,8 +4,8 @@
 import type { Labels } from '../../../plan/fault-types.ts';
 import { createHistogram, encodeHistogram, extremesOf, recordFinely } from '../../../stats/histogram.ts';
 import type { Series, SeriesData } from '../../../stats/stats-types.ts';
-import type { ScoutFile } from '../scout-file.ts';
 import { findProcesses } from '../processes.ts';
+import type { ScoutFile } from '../scout-file.ts';
 import { cgroupMeters } from './cgroup.ts';
 import { diskMeter, diskUsageMeter } from './disks.ts';
 import { exporterMeter } from './exporter.ts';

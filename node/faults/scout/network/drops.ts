@@ -6,9 +6,9 @@
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
 import { type NftMatches, namesSet, ownPortMatches, pathMatches, serviceMatches } from './matches.ts';
+import { handleOf, missingForNft, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
 import type { DropMode, TrafficSelection } from './options.ts';
 import { type ResolvedTraffic, resolveTraffic } from './resolve-traffic.ts';
-import { handleOf, missingForNft, type NftTable, nftBlock, tableChange, tryChain } from './nft-table.ts';
 
 type Changes = Promise<Result<readonly HostChange[]>>;
 type DropRules = Pick<NftTable, 'rules' | 'extraChains'>;

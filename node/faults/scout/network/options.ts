@@ -4,8 +4,8 @@
 
 import { isIP } from 'node:net';
 import { z } from 'zod';
-import type { FaultScope } from '../../fault.ts';
 import type { Labels } from '../../../plan/fault-types.ts';
+import type { FaultScope } from '../../fault.ts';
 
 /** Maximum entries per list. Each host name needs a lookup, so more would delay the fault. */
 const LISTED_MAX = 64;

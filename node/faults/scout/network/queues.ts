@@ -7,9 +7,9 @@ import { z } from 'zod';
 import { ok, type Result } from '../../../base/errors.ts';
 import type { HostChange, HostFaultContext, HostProbe } from '../../fault.ts';
 import { pathMatches } from './matches.ts';
+import { handleOf, missingForNft, tableChange } from './nft-table.ts';
 import type { TrafficSelection } from './options.ts';
 import { networkFaultError, queryRows, resolveTraffic } from './resolve-traffic.ts';
-import { handleOf, missingForNft, tableChange } from './nft-table.ts';
 
 export interface FaultQueue {
   readonly rateBps: number;

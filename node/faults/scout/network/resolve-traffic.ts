@@ -4,8 +4,8 @@
 import { z } from 'zod';
 import { fail, ok, type Result } from '../../../base/errors.ts';
 import { suggestion } from '../../../base/suggest.ts';
-import type { HostFaultContext, HostProbe } from '../../fault.ts';
 import { hasLabels, type Labels } from '../../../plan/fault-types.ts';
+import type { HostFaultContext, HostProbe } from '../../fault.ts';
 import { familyOf, INTERFACE_NAME, labelsText, type TrafficSelection } from './options.ts';
 
 export interface ResolvedTraffic {

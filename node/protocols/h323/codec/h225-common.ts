@@ -1,6 +1,7 @@
 // ASN.1 types shared by call signaling and RAS in H.225.0 version 7 (module H323-MESSAGES): addresses, aliases,
 // endpoint types, identifiers and tokens. Root components are complete, and unused extension additions stay opaque.
 
+import { CryptoToken, Encrypted, Hashed, Signed, TimeStamp } from './h235.ts';
 import {
   BOOLEAN,
   bmpString,
@@ -17,7 +18,6 @@ import {
   sequence,
   type ValueOf,
 } from './per/schema.ts';
-import { CryptoToken, Encrypted, Hashed, Signed, TimeStamp } from './h235.ts';
 
 export const H225_PROTOCOL = '0.0.8.2250.0.7';
 

@@ -2,7 +2,6 @@
 // element. Root components are complete. Unused extension additions stay opaque, as does the H.245 in `fastStart` and
 // `h245Control`. Among the additions, a sender must provide `callIdentifier` and every BOOLEAN.
 
-import { BOOLEAN, choice, each, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, type ValueOf } from './per/schema.ts';
 import {
   AliasAddress,
   CallIdentifier,
@@ -18,6 +17,7 @@ import {
   TransportAddress,
 } from './h225-common.ts';
 import { ClearToken } from './h235.ts';
+import { BOOLEAN, choice, each, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, type ValueOf } from './per/schema.ts';
 
 const Encodings = listOf(octets());
 const aliases = optional(listOf(AliasAddress));

@@ -1,21 +1,7 @@
 // ASN.1 types of the H.235.0 tokens (module H235-SECURITY-MESSAGES) that RAS and call signaling carry. All kinds can be
 // decoded, because a peer may send several together. h235-auth.ts creates and verifies the password tokens.
 
-import {
-  bits,
-  bmpString,
-  choice,
-  each,
-  integer,
-  NULL,
-  OID,
-  OPAQUE,
-  octets,
-  open,
-  optional,
-  sequence,
-  type ValueOf,
-} from './per/schema.ts';
+import { bits, bmpString, choice, each, integer, NULL, OID, OPAQUE, octets, open, optional, sequence, type ValueOf } from './per/schema.ts';
 
 /** Seconds since 1970. */
 export const TimeStamp = integer(1, 4_294_967_295);

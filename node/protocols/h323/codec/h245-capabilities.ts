@@ -4,12 +4,12 @@
 // biome-ignore-all format: a table, many fields a line
 
 import {
+  DataProtocolCapability, DynamicPayloadType, GenericCapability, NonStandardParameter, UINT8, UINT16, UINT32,
+} from './h245-common.ts';
+import {
   BOOLEAN, choice, each, extensible, GENERAL_STRING, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, UNSUPPORTED,
   type ValueOf,
 } from './per/schema.ts';
-import {
-  DataProtocolCapability, DynamicPayloadType, GenericCapability, NonStandardParameter, UINT8, UINT16, UINT32,
-} from './h245-common.ts';
 
 const Frames = integer(1, 256);
 const layers = each(BOOLEAN, 'audioLayer1', 'audioLayer2', 'audioLayer3');

@@ -2,11 +2,11 @@
 // OpenLogicalChannel is also used alone, as an item of H.225.0 fastStart.
 // biome-ignore-all format: a table, many fields a line
 
-import { BOOLEAN, choice, each, integer, listOf, NULL, OPAQUE, optional, sequence, UNSUPPORTED, type ValueOf } from './per/schema.ts';
 import { AudioCapability, DataApplicationCapability, dataApplications, RTPPayloadType, VideoCapability } from './h245-capabilities.ts';
 import {
   DynamicPayloadType, GenericCapability, LogicalChannelNumber, NonStandardParameter, TerminalLabel, TransportAddress, UINT8, UINT16, UINT32,
 } from './h245-common.ts';
+import { BOOLEAN, choice, each, integer, listOf, NULL, OPAQUE, optional, sequence, UNSUPPORTED, type ValueOf } from './per/schema.ts';
 
 const EncryptionMode = choice({ nonStandard: NonStandardParameter, h233Encryption: NULL }, {});
 

@@ -2,15 +2,15 @@
 // H.323 Annex A forbids (H.223 multiplex tables, ATM) are only placeholders.
 // biome-ignore-all format: a table, many fields a line
 
-import {
-  BOOLEAN, choice, each, GENERAL_STRING, ia5String, integer, listOf, NULL, OPAQUE, octets, optional, sequence, UNSUPPORTED, type ValueOf,
-} from './per/schema.ts';
 import { CapabilityTableEntryNumber, TerminalCapabilitySet } from './h245-capabilities.ts';
 import {
   ChannelOnly, CloseLogicalChannel, OpenLogicalChannel, OpenLogicalChannelAck, OpenLogicalChannelReject, RequestChannelClose,
   RequestChannelCloseReject, RequestMode,
 } from './h245-channels.ts';
 import { GenericMessage, LogicalChannelNumber, NonStandardParameter, TerminalLabel, UINT8, UINT16, UINT32 } from './h245-common.ts';
+import {
+  BOOLEAN, choice, each, GENERAL_STRING, ia5String, integer, listOf, NULL, OPAQUE, octets, optional, sequence, UNSUPPORTED, type ValueOf,
+} from './per/schema.ts';
 
 export { OpenLogicalChannel };
 

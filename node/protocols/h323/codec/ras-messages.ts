@@ -1,9 +1,9 @@
 // RAS helpers for both terminals and gatekeepers: reading the sequence number and tokens, distinguishing responses from
 // requests, signing, and building an unknownMessageResponse (H.225.0, 7.17).
 
-import { choiceName, encodePer } from './per/codec.ts';
 import type { CryptoH323Token } from './h225-common.ts';
 import type { H235Signer } from './h235-auth.ts';
+import { choiceName, encodePer } from './per/codec.ts';
 import { RasMessage } from './ras.ts';
 
 /** Maximum bytes echoed in an unknownMessageResponse. More would not fit in a packet. */

@@ -4,13 +4,13 @@
 // biome-ignore-all format: a table, with many fields a line
 
 import {
-  BOOLEAN, bits, choice, each, ia5String, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, UNSUPPORTED, type ValueOf,
-} from './per/schema.ts';
-import {
   AliasAddress, CallIdentifier, CallReferenceValue, CallType, ConferenceIdentifier, CryptoH323Token, EndpointIdentifier, EndpointType,
   GatekeeperIdentifier, NonStandardParameter, QseriesOptions, TransportAddress, VendorIdentifier,
 } from './h225-common.ts';
 import { AuthenticationMechanism, ClearToken } from './h235.ts';
+import {
+  BOOLEAN, bits, choice, each, ia5String, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, UNSUPPORTED, type ValueOf,
+} from './per/schema.ts';
 
 // Fields shared by many messages, named as in the ASN.1.
 const requestSeqNum = integer(1, 65_535);

@@ -1,9 +1,9 @@
 // H.245 capability exchange (C.3), in both directions. An empty capability set pauses its receiver (H.323, 8.4.6),
 // which is how a call is held or rerouted by a gatekeeper. Only the response to the latest local set counts.
 
-import type { H245Context } from './session-context.ts';
 import { emptyCapabilitySet, SEQUENCE_NUMBER_OFFSET } from './local-capabilities.ts';
 import { isEmptyCapabilitySet, mergeCapabilities, type PeerCapabilities } from './peer-capabilities.ts';
+import type { H245Context } from './session-context.ts';
 
 export class CapabilityExchange {
   /** Null if not received yet, or while paused. */

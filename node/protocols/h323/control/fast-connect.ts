@@ -5,10 +5,10 @@
 import { OpenLogicalChannel } from '../codec/h245-channels.ts';
 import { decodePer, encodePer } from '../codec/per/codec.ts';
 import { commonFormat, type H245Format, isSameCodec, payloadTypeOf } from './formats.ts';
-import type { H245Context } from './session-context.ts';
-import { type ChannelProposal, readProposal, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
 import type { IncomingChannels } from './incoming-channels.ts';
 import type { OutgoingChannel } from './outgoing-channel.ts';
+import { type ChannelProposal, readProposal, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
+import type { H245Context } from './session-context.ts';
 import type { H323LocalMedia } from './types.ts';
 
 /** Further proposals are ignored. */

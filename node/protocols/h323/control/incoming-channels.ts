@@ -1,11 +1,11 @@
 // Tracks the incoming logical channels. Any supported codec is accepted at any time, so no conflict can arise. If
 // several channels of one kind are open, the newest applies, because a peer may open the next before closing the last.
 
-import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../codec/h245-channels.ts';
 import type { H323Address } from '../addresses.ts';
+import type { OpenLogicalChannel, OpenLogicalChannelReject } from '../codec/h245-channels.ts';
 import { EVENTS_PAYLOAD_TYPE } from './formats.ts';
-import type { H245Context } from './session-context.ts';
 import { type ChannelProposal, readProposal, rtpAddressFor, SESSION_IDS, writeAddress } from './proposal.ts';
+import type { H245Context } from './session-context.ts';
 import type { ChannelKind, LogicalChannel } from './types.ts';
 
 interface IncomingChannel {

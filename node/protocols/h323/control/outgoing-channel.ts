@@ -2,13 +2,13 @@
 // prefers the codec that the peer already sends, then the master's first choice (C.4.1.3), and tries the next after a
 // rejection. The session decides when the channel is needed.
 
-import type { OpenLogicalChannelAck } from '../codec/h245-channels.ts';
 import type { H323Address } from '../addresses.ts';
+import type { OpenLogicalChannelAck } from '../codec/h245-channels.ts';
 import { commonFormat, type H245Codec, type H245Format, isSameCodec, payloadTypeOf } from './formats.ts';
-import type { H245Context } from './session-context.ts';
+import type { IncomingChannels } from './incoming-channels.ts';
 import type { PeerCapabilities } from './peer-capabilities.ts';
 import { type ChannelProposal, readAddress, rtcpAddressFor, SESSION_IDS, writeProposal } from './proposal.ts';
-import type { IncomingChannels } from './incoming-channels.ts';
+import type { H245Context } from './session-context.ts';
 import type { ChannelKind, LogicalChannel } from './types.ts';
 
 /** Each kind cycles through a separate range of channel numbers, above those of the Fast Connect proposals. */

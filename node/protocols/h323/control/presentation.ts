@@ -4,10 +4,10 @@
 
 import { type GenericMessage, genericParameter, genericParameterValue } from '../codec/h245-common.ts';
 import { OIDS } from './formats.ts';
-import type { H245Context } from './session-context.ts';
-import type { PeerCapabilities } from './peer-capabilities.ts';
 import type { IncomingChannels } from './incoming-channels.ts';
 import type { OutgoingChannel } from './outgoing-channel.ts';
+import type { PeerCapabilities } from './peer-capabilities.ts';
+import type { H245Context } from './session-context.ts';
 
 const MESSAGE = { flowReleaseRequest: 1, flowReleaseResponse: 2, request: 3, response: 4, release: 5, indicateOwner: 6 } as const;
 const PARAMETER = { channelId: 42, symmetryBreaking: 43, terminalLabel: 44, acknowledge: 126, reject: 127 } as const;

@@ -1,9 +1,9 @@
 // Converts between an openLogicalChannel PDU and a flat representation. Fast Connect uses the same PDU, and encodes a
 // callee-to-caller channel as reverse parameters with null forward parameters (H.323, 8.1.7.1).
 
+import { fromTransport, type H323Address, ipBytesOf } from '../addresses.ts';
 import type { H2250LogicalChannelParameters, OpenLogicalChannel } from '../codec/h245-channels.ts';
 import type { TransportAddress } from '../codec/h245-common.ts';
-import { fromTransport, type H323Address, ipBytesOf } from '../addresses.ts';
 import { dataTypeOf, type H245Format, H264, isSameCodec, OIDS, payloadTypeOf, readFormats } from './formats.ts';
 
 export interface ChannelProposal {

@@ -13,17 +13,17 @@ import {
 } from '../codec/h245.ts';
 import type { OpenLogicalChannel, RequestMode } from '../codec/h245-channels.ts';
 import { choiceName, decodePer } from '../codec/per/codec.ts';
-import { statelessResponse, type TerminalLabel } from './stateless-responses.ts';
 import { CapabilityExchange } from './capability-exchange.ts';
 import { answerFastConnect, applyFastConnectAnswer, offerFastConnect } from './fast-connect.ts';
 import { codecOfMode } from './formats.ts';
-import { constantPdu, H245Context, type H245Wait } from './session-context.ts';
-import { MasterSlaveDetermination } from './master-slave.ts';
+import { IncomingChannels } from './incoming-channels.ts';
 import { CHANNEL_KINDS, SEQUENCE_NUMBER_OFFSET } from './local-capabilities.ts';
+import { MasterSlaveDetermination } from './master-slave.ts';
+import { OutgoingChannel } from './outgoing-channel.ts';
 import { findCachedCapabilities, type PeerCapabilities, parsePeerCapabilities } from './peer-capabilities.ts';
 import { H239Presentation } from './presentation.ts';
-import { IncomingChannels } from './incoming-channels.ts';
-import { OutgoingChannel } from './outgoing-channel.ts';
+import { constantPdu, H245Context, type H245Wait } from './session-context.ts';
+import { statelessResponse, type TerminalLabel } from './stateless-responses.ts';
 import type { H245Session, H245SessionInit, H245SessionOwner, LogicalChannel } from './types.ts';
 
 /** Maximum number of PDUs per packet. Two bytes are enough to request the whole capability set. */

@@ -3,12 +3,12 @@
 // registration, the call waits for a new one and retries once, as room systems do.
 
 import type { TimerEntry } from '../../../base/clock.ts';
+import { fromAliases, fromTransport, toAliases, toTransport } from '../addresses.ts';
 import type { PerCallInfo, RasBody } from '../codec/ras.ts';
 import { bandwidthUnits, bitsEachWay } from '../codec/ras-messages.ts';
-import { fromAliases, fromTransport, toAliases, toTransport } from '../addresses.ts';
 import type { H323Address, H323Alias } from '../types.ts';
-import { type RasFailure, rasTargetFailure } from './failure.ts';
 import type { RasChannel, RasOutcome } from './channel.ts';
+import { type RasFailure, rasTargetFailure } from './failure.ts';
 import type { Admission, AdmissionInit, AdmissionListener, RasComponents, RasTerminal } from './types.ts';
 
 const POINT_TO_POINT = { pointToPoint: null };

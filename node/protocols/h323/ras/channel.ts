@@ -5,11 +5,11 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { NetAddress, UdpSocket } from '../../media/udp/udp.ts';
+import { addressText } from '../addresses.ts';
 import type { H235Signer } from '../codec/h235-auth.ts';
+import { decodePer } from '../codec/per/codec.ts';
 import { RasMessage } from '../codec/ras.ts';
 import { encodeRas, isRasResponse, rasCommonFields, reasonName, unknownMessageResponseFor } from '../codec/ras-messages.ts';
-import { decodePer } from '../codec/per/codec.ts';
-import { addressText } from '../addresses.ts';
 import { traceRas } from '../trace.ts';
 import type { H323Address } from '../types.ts';
 import { type RasFailure, rasRejection, rasTargetFailure } from './failure.ts';

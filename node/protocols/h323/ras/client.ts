@@ -4,14 +4,14 @@
 
 import type { TimerEntry } from '../../../base/clock.ts';
 import { networkCause } from '../../../base/network-cause.ts';
+import { fromTransport } from '../addresses.ts';
 import { H235Signer } from '../codec/h235-auth.ts';
 import type { PerCallInfo, RasBody, RasMessage } from '../codec/ras.ts';
 import { bitsEachWay, reasonName } from '../codec/ras-messages.ts';
-import { fromTransport } from '../addresses.ts';
 import type { H323RegisterInit } from '../types.ts';
 import { type AdmissionOwner, CallAdmission, type RasBinding, type RasCallId } from './admission.ts';
-import { isTransientRasFailure, type RasFailure, rasTargetFailure } from './failure.ts';
 import { type ConfirmOf, RasChannel, type RasChannelListener, type RasRequestName } from './channel.ts';
+import { isTransientRasFailure, type RasFailure, rasTargetFailure } from './failure.ts';
 import { discoveryRequest, infoReport, type RasIdentity, registrationRequest, unregistrationRequest } from './requests.ts';
 import type { Admission, AdmissionInit, AdmissionListener, Ras, RasComponents, RasTerminal } from './types.ts';
 

@@ -1,10 +1,10 @@
 // Builds the messages in which a terminal describes itself to its gatekeeper: GRQ, RRQ, URQ and IRR (H.225.0, 7.8 to
 // 7.10, 7.15). They are rarely sent, so they are built on demand instead of being kept in memory.
 
+import { endpointTypeOf, toAliases, toTransport, vendorOf } from '../addresses.ts';
 import { H225_PROTOCOL } from '../codec/h225-common.ts';
 import { HMAC_SHA1_96 } from '../codec/h235-auth.ts';
 import type { PerCallInfo, RasBody } from '../codec/ras.ts';
-import { endpointTypeOf, toAliases, toTransport, vendorOf } from '../addresses.ts';
 import type { RequestOf } from './channel.ts';
 import type { RasTerminal } from './types.ts';
 

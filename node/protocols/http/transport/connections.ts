@@ -3,12 +3,12 @@
 
 import type { Socket } from 'node:net';
 import type { RequestDispatcher } from '../exchange.ts';
-import { Http2Dispatcher } from './http2-dispatcher.ts';
 import type { SocketReader } from '../socket-reader.ts';
-import type { ReadThrottle } from './read-throttle.ts';
-import type { HttpSockets } from './sockets.ts';
 import { Http1Client } from './http1-client.ts';
 import { Http1Pool } from './http1-pool.ts';
+import { Http2Dispatcher } from './http2-dispatcher.ts';
+import type { ReadThrottle } from './read-throttle.ts';
+import type { HttpSockets } from './sockets.ts';
 
 export interface HttpConnectionsOptions {
   readonly connections: 'per-endpoint' | 'shared';

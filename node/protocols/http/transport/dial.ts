@@ -3,8 +3,8 @@
 
 import { connect as connectPlainly, isIP, type Socket } from 'node:net';
 import { connect as connectSafely, type TLSSocket } from 'node:tls';
-import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
 import type { SocketReader } from '../socket-reader.ts';
+import type { ConnectionSettings, ForwardProxy } from './connection-settings.ts';
 
 export interface DialInit {
   readonly link: ConnectionSettings;

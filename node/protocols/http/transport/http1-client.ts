@@ -5,13 +5,13 @@
 
 import { connect, type Socket } from 'node:net';
 import { ResponseParser, requestHead, unsendableField } from '../codec/http1.ts';
-import { bodyBytes } from '../request-body.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
-import type { ForwardProxy } from './connection-settings.ts';
+import { bodyBytes } from '../request-body.ts';
 import { SocketReader } from '../socket-reader.ts';
+import type { HttpRequest } from '../types.ts';
+import type { ForwardProxy } from './connection-settings.ts';
 import { type ReadThrottle, THROTTLED_READ_BYTES } from './read-throttle.ts';
 import type { HttpSockets } from './sockets.ts';
-import type { HttpRequest } from '../types.ts';
 
 /** An idle connection is reused up to this age, and up to one second before the server's announced keep-alive timeout. */
 const IDLE_MS_MAX = 60_000;

@@ -11,9 +11,9 @@ import { Http2Client, type Http2StreamSink } from '../codec/http2/client.ts';
 import type { HeaderField } from '../codec/http2/hpack.ts';
 import type { AbortableTransfer, HttpExchange, RequestDispatcher } from '../exchange.ts';
 import { SocketReader } from '../socket-reader.ts';
-import type { HttpSockets } from './sockets.ts';
 import type { HttpRequest } from '../types.ts';
 import { HttpClientError, unsendableRequestError } from './http1-client.ts';
+import type { HttpSockets } from './sockets.ts';
 
 export interface Http2DispatcherInit {
   readonly origin: string;

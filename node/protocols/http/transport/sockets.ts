@@ -5,9 +5,9 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../base/clock.ts';
 import type { Recorder } from '../../../stats/stats-types.ts';
+import type { ConnectionSettings } from './connection-settings.ts';
 import { type DialCallback, type DialInit, dial } from './dial.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
-import type { ConnectionSettings } from './connection-settings.ts';
 
 export interface HttpSockets {
   readonly link: ConnectionSettings;

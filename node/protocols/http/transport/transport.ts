@@ -3,10 +3,10 @@
 
 import type { Clock } from '../../../base/clock.ts';
 import type { Trace } from '../../../base/trace.ts';
-import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
-import { createHttpSockets, type SocketMetrics } from './sockets.ts';
+import { createHttpConnections, type HttpConnections, type HttpConnectionsOptions } from './connections.ts';
 import { createDeadlineSweeper, type DeadlineSweeper } from './deadline-sweeper.ts';
+import { createHttpSockets, type SocketMetrics } from './sockets.ts';
 
 export interface HttpTransportInit extends HttpConnectionsOptions {
   readonly clock: Clock;

@@ -3,14 +3,14 @@
 // payloads are in the script and only the header of incoming packets is read. All other packets are copied
 // (protocols/media/impaired-path.ts).
 
+import type { ImpairedDirection } from '../../../api/impaired-direction.ts';
 import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import type { DelayedPacketSink, DelayLine, DueTime } from '../delay-line.ts';
-import type { EnginePort } from './engine-port.ts';
-import { REMOTE, SSRC, type StreamRows } from './engine-rows.ts';
-import type { ImpairedDirection } from '../../../api/impaired-direction.ts';
 import { ImpairedPath, type PacketDelivery } from '../impaired-path.ts';
 import type { PacketSocket, PayloadStore } from '../packet-batch.ts';
 import { PacketScratch } from '../packet-scratch.ts';
+import type { EnginePort } from './engine-port.ts';
+import { REMOTE, SSRC, type StreamRows } from './engine-rows.ts';
 
 /** The engine functions on the local side of the impaired link. */
 export interface StreamImpairmentContext {

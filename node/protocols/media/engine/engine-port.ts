@@ -2,9 +2,9 @@
 // next one for RTCP (RFC 3550, 11). Each received packet is tagged with its port's ID, which is reused after the port
 // closes.
 
-import type { MediaPort, MediaPortInit } from './engine-types.ts';
 import type { PacketNetwork, PacketSocket } from '../packet-batch.ts';
 import type { SeriesCounts } from '../series-counts.ts';
+import type { MediaPort, MediaPortInit } from './engine-types.ts';
 
 /** Attempts to find a port pair. Ephemeral ports are random, so many are odd or have a neighbor in use. */
 const PAIR_ATTEMPTS = 64;

@@ -2,12 +2,26 @@
 // the controls for its owner. Pacing, receive statistics, demultiplexing and periodic timers are shared, and come from
 // the engine.
 
+import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
+import type { ImpairedLink } from '../../../api/impaired-link.ts';
 import { createDtmfDetector, type DtmfDetector } from '../codec/dtmf.ts';
 import type { RtcpPacket } from '../codec/rtcp.ts';
 import { RTP_HEADER_BYTES } from '../codec/rtp.ts';
 import { SrtpReceiver, SrtpSender } from '../codec/srtp.ts';
 import { type Demux, type DemuxStream, SOURCE_SILENT_MS, UNBOUND } from '../demux.ts';
 import { DigitQueue } from '../digit-queue.ts';
+import type { PacketDelivery } from '../impaired-path.ts';
+import { fastestCipher } from '../openssl.ts';
+import type { CompiledScript, Pacer } from '../pacer.ts';
+import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
+import { PacketScratch } from '../packet-scratch.ts';
+import { PeerReports } from '../peer-reports.ts';
+import { type IntervalInputs, QualityMeter } from '../quality.ts';
+import type { ReceiveTable } from '../receive-stats.ts';
+import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from '../receive-stats.ts';
+import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
+import type { SeriesCounts } from '../series-counts.ts';
+import type { NetAddress } from '../udp/udp.ts';
 import { StreamImpairment, type StreamImpairmentContext } from './engine-impairment.ts';
 import type { EnginePort } from './engine-port.ts';
 import {
@@ -22,20 +36,6 @@ import {
   REMOTE,
 } from './engine-rows.ts';
 import type { MediaStream, MediaStreamInit, MediaTotals, RemoteMedia } from './engine-types.ts';
-import type { ImpairedLink } from '../../../api/impaired-link.ts';
-import { IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
-import type { PacketDelivery } from '../impaired-path.ts';
-import { fastestCipher } from '../openssl.ts';
-import type { CompiledScript, Pacer } from '../pacer.ts';
-import type { PacketNetwork, PayloadStore } from '../packet-batch.ts';
-import { PacketScratch } from '../packet-scratch.ts';
-import { PeerReports } from '../peer-reports.ts';
-import { type IntervalInputs, QualityMeter } from '../quality.ts';
-import type { ReceiveTable } from '../receive-stats.ts';
-import { DUPLICATE, OUT_OF_RANGE, PROBATION_FAILED, REORDERED, RESTARTED, TOO_LATE, VALIDATED } from '../receive-stats.ts';
-import { type RtcpReportInputs, RtcpSession, rtcpDelayMs } from '../rtcp-session.ts';
-import type { SeriesCounts } from '../series-counts.ts';
-import type { NetAddress } from '../udp/udp.ts';
 import type { IndexedTimerWheel } from './wheel.ts';
 
 const PACKET_BYTES_MAX = 2_048;

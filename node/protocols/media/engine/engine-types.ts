@@ -2,8 +2,8 @@
 // both directions, with its RTCP. engine.ts implements it, and hides batching, timer wheels and arenas from the
 // endpoint types. Each worker process has one engine, shared by all groups.
 
-import type { SrtpKey } from '../codec/srtp.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { SrtpKey } from '../codec/srtp.ts';
 import type { PacketNetwork } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
 import type { NetAddress } from '../udp/udp.ts';

@@ -5,10 +5,17 @@
 // It taints the run if media is sent late, skipped, fails to send or is dropped at a local socket, because the
 // measurements then reflect the generator instead of the target.
 
+import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
 import { parseRtcp } from '../codec/rtcp.ts';
 import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
+import { type CompiledScript, compileScript, Pacer } from '../pacer.ts';
+import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
+import type { PacketScript } from '../packet-script.ts';
+import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
+import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
+import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
 import type { StreamImpairment } from './engine-impairment.ts';
 import { type EnginePort, isRtcpTag, openEnginePort, portOfTag } from './engine-port.ts';
 import {
@@ -31,13 +38,6 @@ import {
 } from './engine-rows.ts';
 import { type EngineShared, EngineStream } from './engine-stream.ts';
 import type { MediaEngine, MediaEngineInit, MediaPort, MediaPortInit, MediaSeries, MediaStream, MediaStreamInit } from './engine-types.ts';
-import { type ImpairedDirection, IP_UDP_BYTES } from '../../../api/impaired-direction.ts';
-import { type CompiledScript, compileScript, Pacer } from '../pacer.ts';
-import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
-import type { PacketScript } from '../packet-script.ts';
-import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
-import { RTCP_INTERVAL_MS } from '../rtcp-session.ts';
-import { LatenessMeter, SeriesCounts } from '../series-counts.ts';
 import { IndexedTimerWheel } from './wheel.ts';
 
 /** Comfort noise (RFC 3389), which peers send during silence even if it was not negotiated. */

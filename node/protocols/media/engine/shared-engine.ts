@@ -2,9 +2,9 @@
 // The first group creates it and the last one closes it. Engines are keyed by the worker's clock, because tests run
 // several workers in one process.
 
+import { createUdpNetwork } from '../udp/network.ts';
 import { createMediaEngine } from './engine.ts';
 import type { MediaEngine, MediaEngineInit } from './engine-types.ts';
-import { createUdpNetwork } from '../udp/network.ts';
 
 interface Shared {
   readonly engine: Promise<MediaEngine>;

@@ -4,6 +4,7 @@
 // understood. Security is never downgraded: a local line with a key requires SAVP unless `isSrtpOptional` is set.
 // Offers are built in sdp-offer.ts.
 
+import type { SrtpKey } from '../codec/srtp.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
   buildDescription,
@@ -17,7 +18,6 @@ import {
   rejectedLine,
   sends,
 } from './sdp-offer.ts';
-import type { SrtpKey } from '../codec/srtp.ts';
 
 /** Why an m-line is not used. `unused`: port 0 already in the offer. `declined`: port 0 in the answer. */
 export type MediaRejectReason = 'unused' | 'declined' | 'kind' | 'protocol' | 'codec' | 'security';

@@ -2,9 +2,9 @@
 // an answer. Re-offers preserve m-line order, payload types and keys (RFC 3264, section 8), and the o= version
 // increases only if something changed. sdp-negotiate.ts answers offers and applies answers.
 
+import type { SrtpKey } from '../codec/srtp.ts';
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import { writeSdp } from './sdp.ts';
-import type { SrtpKey } from '../codec/srtp.ts';
 
 /** The local capabilities for one m-line. */
 export interface LocalMedia {

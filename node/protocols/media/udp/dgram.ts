@@ -3,10 +3,10 @@
 // generator's own.
 
 import { createSocket, type Socket } from 'node:dgram';
-import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { createNetworkLoop, type NetworkLoop } from '../network-loop.ts';
-import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
+import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
+import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 
 /** Maximum send queue length per socket. Beyond it a send fails, as it would in the kernel, instead of using more memory. */
 const QUEUE_MAX = 10_000;

@@ -1,9 +1,9 @@
 // Receives packets in batches with recvmmsg, into fixed slots. The kernel's receive time and drop count are read from
 // fixed offsets in the control data.
 
+import type { AddressTable } from './addresses.ts';
 import { createArena, writePointer } from './arena.ts';
 import { createKernelTimestamps } from './kernel-timestamps.ts';
-import type { AddressTable } from './addresses.ts';
 import type { LinuxCalls } from './linux-calls.ts';
 import {
   CMSG_DATA,

@@ -2,8 +2,8 @@
 // a header written here and a stored payload, while a copy batch copies whole packets. Every packet that the kernel
 // rejects is reported: sendmmsg stops at the first failure, so the rest is submitted again.
 
-import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
 import type { PayloadStore } from '../packet-batch.ts';
+import { type Arena, createArena, highWord, lowWord, writePointer } from './arena.ts';
 import type { LinuxCalls } from './linux-calls.ts';
 import {
   CMSG_DATA,

@@ -1,9 +1,8 @@
 // Opens one UDP socket on Linux: creates it, sets its buffers and options, binds it and reads its address. Errors
 // resemble those of Node's sockets and name the failed call. The descriptor never leaks.
 
-import { createArena } from './arena.ts';
-import type { NetAddress } from './udp.ts';
 import type { AddressTable } from './addresses.ts';
+import { createArena } from './arena.ts';
 import { type LinuxCalls, socketError } from './linux-calls.ts';
 import {
   AF_INET,
@@ -25,6 +24,7 @@ import {
   UDP_SEGMENT,
 } from './linux-layout.ts';
 import { readSockaddr, writeSockaddr } from './linux-sockaddr.ts';
+import type { NetAddress } from './udp.ts';
 
 /**
  * Default socket buffer size. A 200-byte packet uses about 800 bytes, so this holds 50 ms at one core's maximum receive

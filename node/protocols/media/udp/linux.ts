@@ -3,11 +3,10 @@
 // virtual machine), so the design minimizes system calls. It supports thousands of sockets, up to the descriptor limit
 // (EMFILE).
 
-import { type Arena, createArena } from './arena.ts';
-import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { createNetworkLoop, type NetworkLoop } from '../network-loop.ts';
-import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
+import type { NetworkTask, PacketNetwork, PacketSink, PacketSocket, PacketSocketInit, PayloadStore } from '../packet-batch.ts';
 import { type AddressTable, createAddressTable } from './addresses.ts';
+import { type Arena, createArena } from './arena.ts';
 import type { LinuxCalls, PollHandle } from './linux-calls.ts';
 import { socketError } from './linux-calls.ts';
 import { EPOLL_CLOEXEC, EPOLL_CTL_ADD, EPOLL_DATA_BYTE, EPOLL_EVENT_BYTES, EPOLLIN } from './linux-layout.ts';
@@ -15,6 +14,7 @@ import { type BatchReceiver, createBatchReceiver } from './linux-receive.ts';
 import { CopyBatch, createRtpBatch, type RtpBatch, storeInArena } from './linux-send.ts';
 import { createSockaddrTable } from './linux-sockaddr.ts';
 import { openUdpDescriptor, type UdpDescriptor, type UdpDescriptorInit } from './linux-socket.ts';
+import type { NetAddress, UdpCounters, UdpSocket, UdpSocketInit } from './udp.ts';
 
 /** Maximum number of sockets handled per pass. */
 const EVENTS = 256;

@@ -1,6 +1,7 @@
 // State machines of the client transactions: INVITE (RFC 3261, 17.1.1, updated by RFC 6026, 8.4) and non-INVITE
 // (17.1.2). The request has already been sent when a machine is created.
 
+import type { SipTimers } from '../types.ts';
 import {
   ACK,
   linger,
@@ -16,7 +17,6 @@ import {
   timerDMs,
   transactionTimeoutMs,
 } from './machine.ts';
-import type { SipTimers } from '../types.ts';
 
 /** Starts the timers for a request sent now: A or E (unreliable transports only), and B or F. */
 export function startClient(machine: TransactionMachine, nowMs: number, timers: SipTimers): void {

@@ -5,8 +5,10 @@
 import type { Clock } from '../../../base/clock.ts';
 import { TimerWheel, type TimerWheelItem } from '../../../base/timer-wheel.ts';
 import type { SipResponse } from '../codec/message.ts';
-import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import { derivedRequest } from '../derived-request.ts';
+import type { SipPath } from '../path.ts';
+import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
+import { startClient, stepInviteClient, stepNonInviteClient } from './client-machines.ts';
 import {
   ACK,
   GONE,
@@ -22,8 +24,6 @@ import {
   transactionTimeoutMs,
   wakeAtMs,
 } from './machine.ts';
-import type { SipPath } from '../path.ts';
-import type { NoResponseCause, SipCountKind, SipTimers } from '../types.ts';
 
 export interface ClientTransactionOwner {
   /** Receives provisional and final responses. For an INVITE, also retransmitted and forked 2xx responses. */

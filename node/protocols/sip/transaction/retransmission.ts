@@ -3,8 +3,8 @@
 // later hop may use UDP. A reliable provisional response is resent until its PRACK, doubling without a cap (RFC 3262,
 // 3). Both time out after 64 * T1.
 
-import { transactionTimeoutMs } from './machine.ts';
 import type { SipTimers } from '../types.ts';
+import { transactionTimeoutMs } from './machine.ts';
 
 export interface Retransmission {
   nextAtMs: number;

@@ -2,6 +2,7 @@
 // (17.2.2). The request has already been passed to the transaction user when a machine is created. The user retransmits
 // a 2xx itself (13.3.1.4; retransmission.ts).
 
+import type { SipTimers } from '../types.ts';
 import {
   linger,
   type MachineEvent,
@@ -15,7 +16,6 @@ import {
   terminate,
   transactionTimeoutMs,
 } from './machine.ts';
-import type { SipTimers } from '../types.ts';
 
 /** How long the transaction user may take before 100 Trying is sent (17.2.1). */
 const TRYING_DELAY_MS = 200;

@@ -6,6 +6,7 @@ import { TimerWheel, type TimerWheelItem } from '../../../base/timer-wheel.ts';
 import type { SipRequest } from '../codec/message.ts';
 import { isUniqueBranch } from '../codec/via.ts';
 import { type ResponseParts, writeResponse } from '../codec/write.ts';
+import type { SipPath } from '../path.ts';
 import { findOldestEvictable, type TransactionsInit } from './client-transactions.ts';
 import {
   GONE,
@@ -20,7 +21,6 @@ import {
   terminate,
   wakeAtMs,
 } from './machine.ts';
-import type { SipPath } from '../path.ts';
 import { startServer, stepInviteServer, stepNonInviteServer } from './server-machines.ts';
 
 export interface ServerTransactionOwner {

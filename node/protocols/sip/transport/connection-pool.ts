@@ -6,9 +6,9 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import { CONNECTION_CUT } from '../../../base/network-cause.ts';
-import { SipConnection } from './connection.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
 import type { SipCountKind, SipLimits, SipTls, SipTransportName } from '../types.ts';
+import { SipConnection } from './connection.ts';
 
 export interface SipConnectionPoolInit {
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;

@@ -4,8 +4,8 @@
 
 import { createServer } from 'node:net';
 import type { SipPath, SipPort } from '../path.ts';
-import type { SipConnectionPool } from './connection-pool.ts';
 import type { SipTransportName } from '../types.ts';
+import type { SipConnectionPool } from './connection-pool.ts';
 
 /** Finds a source port that is free now and that the kernel will not reassign soon. */
 function freePort(host: string): Promise<number> {

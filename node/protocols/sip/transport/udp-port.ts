@@ -5,9 +5,9 @@ import type { NetAddress, UdpNetwork, UdpSocket } from '../../media/udp/udp.ts';
 import { parseSip } from '../codec/parse.ts';
 import { bracketed } from '../codec/text.ts';
 import type { SipPath, SipPort, SipPortEvents } from '../path.ts';
-import type { SipConnectionPool } from './connection-pool.ts';
 import { traceSipText } from '../trace.ts';
 import type { SipCountKind, SipTransportName } from '../types.ts';
+import type { SipConnectionPool } from './connection-pool.ts';
 
 /** Maximum UDP payload over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507;

@@ -3,11 +3,11 @@
 // remaining tasks do not need it: retransmitting the last flight, reading an alert and sending close_notify.
 
 import { createDecipheriv, hash } from 'node:crypto';
-import type { Clock, TimerEntry } from '../../../base/clock.ts';
-import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
 import { read16 } from '../../../base/binary/big-endian.ts';
+import type { Clock, TimerEntry } from '../../../base/clock.ts';
 import type { MasterKey } from '../../media/codec/srtp.ts';
 import { MASTER_KEY_BYTES, SRTP_SUITES, type SrtpSuite } from '../../media/codec/srtp-cipher.ts';
+import { DTLS_MTU_BYTES, type DtlsHandshake, type DtlsSession, type OpenSsl } from '../../media/openssl.ts';
 import { type DatagramCarrier, dtlsTimeoutFailure, fingerprintMismatch } from './security.ts';
 import { hmac } from './small-crypto.ts';
 import type { LinkParameters } from './types.ts';

@@ -3,11 +3,11 @@
 // link.
 
 import { isIPv6 } from 'node:net';
-import { sendStunRequest } from './stun-transaction.ts';
-import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
 import type { LinkPaths, LinkPathsInit } from './paths.ts';
 import { ATTRIBUTE, METHOD, stunAddressOf } from './stun.ts';
+import { sendStunRequest } from './stun-transaction.ts';
 import { TurnRelay, type TurnRelayInit } from './turn.ts';
 import { createStreamTurnTransport, createUdpTurnTransport, type TurnTransportUser } from './turn-transport.ts';
 import type { LinkInit } from './types.ts';

@@ -3,8 +3,8 @@
 // selected one.
 
 import type { Clock, TimerEntry } from '../../../base/clock.ts';
-import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
 import { linkTargetFailure } from './address-gate.ts';
+import { candidatePriority, formatCandidate, formatIceAddress, type IceAddress } from './candidate.ts';
 import { gatherServerCandidates } from './gather.ts';
 import { CONSENT_TIMEOUT_MS, IceAgent } from './ice.ts';
 import { areSameCredentials, checkLinkParameters, localDtlsSetup } from './parameters.ts';

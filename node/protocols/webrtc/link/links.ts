@@ -4,8 +4,8 @@
 import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
-import { fingerprintOf } from './dtls.ts';
 import { AddressGate } from './address-gate.ts';
+import { fingerprintOf } from './dtls.ts';
 import { openLibrarySecurity } from './library-security.ts';
 import { IceLink } from './link.ts';
 import { OpenSslSecurity } from './openssl-security.ts';

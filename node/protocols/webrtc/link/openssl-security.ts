@@ -1,8 +1,8 @@
 // Provides DTLS and SRTP with the OpenSSL in the Node binary. Packets are decrypted and encrypted in place. Data
 // channels are not supported, and anything sent on them is ignored.
 
-import type { OpenSsl } from '../../media/openssl.ts';
 import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../../media/codec/srtp.ts';
+import type { OpenSsl } from '../../media/openssl.ts';
 import { DtlsTransport } from './dtls.ts';
 import { localDtlsSetup } from './parameters.ts';
 import { type DatagramCarrier, EARLY_DATAGRAMS_MAX, isDtls, isRtcp, type LinkSecurity, type LinkSecurityInit } from './security.ts';

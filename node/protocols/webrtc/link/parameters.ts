@@ -1,8 +1,8 @@
 // Checks the transport parameters of the peer's description before anything is sent, and determines the DTLS role (RFC
 // 8842, 5).
 
-import { usableFingerprints } from './dtls.ts';
 import { linkTargetFailure } from './address-gate.ts';
+import { usableFingerprints } from './dtls.ts';
 import type { IceCredentials } from './ice.ts';
 import type { LinkFailure, LinkParameters } from './types.ts';
 

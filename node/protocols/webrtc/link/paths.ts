@@ -4,13 +4,13 @@
 // selects the path, and all traffic passes through the participant's impaired link, if any.
 
 import { isIP } from 'node:net';
-import type { DelayLine } from '../../media/delay-line.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { DelayLine } from '../../media/delay-line.ts';
 import { ImpairedPath } from '../../media/impaired-path.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
-import { formatIceAddress, type IceCandidate } from './candidate.ts';
 import { type AddressGate, linkFailureOfError } from './address-gate.ts';
+import { formatIceAddress, type IceCandidate } from './candidate.ts';
 import type { IcePath } from './ice.ts';
 import type { DatagramReceiver, IceBase, LinkSockets, SocketSharing } from './ports.ts';
 import type { RouteCache } from './routes.ts';

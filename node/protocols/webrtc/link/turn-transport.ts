@@ -4,9 +4,9 @@
 
 import { connect, isIP } from 'node:net';
 import { connect as connectSecurely, createSecureContext, type SecureContext } from 'node:tls';
+import { read16 } from '../../../base/binary/big-endian.ts';
 import type { Clock } from '../../../base/clock.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
-import { read16 } from '../../../base/binary/big-endian.ts';
 import type { AdmittedServer } from './address-gate.ts';
 import type { DatagramReceiver, IceBase } from './ports.ts';
 import { padded, STUN_HEADER_BYTES } from './stun.ts';

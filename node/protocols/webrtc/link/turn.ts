@@ -4,14 +4,13 @@
 
 import { hash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { read16 } from '../../../base/binary/big-endian.ts';
 import type { TimerEntry } from '../../../base/clock.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import { PacketScratch } from '../../media/packet-scratch.ts';
 import type { NetAddress } from '../../media/udp/udp.ts';
-import { read16 } from '../../../base/binary/big-endian.ts';
-import { type StunTransactionContext, sendStunRequest, transactionId } from './stun-transaction.ts';
-import { formatIceAddress, type IceAddress } from './candidate.ts';
 import { type AdmittedServer, linkFailureOfError, linkTargetFailure } from './address-gate.ts';
+import { formatIceAddress, type IceAddress } from './candidate.ts';
 import { type CheckHandler, type DatagramReceiver, type IceBase, isBindingRequest } from './ports.ts';
 import {
   ATTRIBUTE,
@@ -27,6 +26,7 @@ import {
   stunErrorOf,
   stunNumberOf,
 } from './stun.ts';
+import { type StunTransactionContext, sendStunRequest, transactionId } from './stun-transaction.ts';
 import { CHANNEL_HEADER_BYTES, isChannelData, type TurnTransport, type TurnTransportUser } from './turn-transport.ts';
 import type { LinkFailure } from './types.ts';
 

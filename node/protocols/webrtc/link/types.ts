@@ -2,8 +2,8 @@
 // with all media bundled and RTCP multiplexed. A link exchanges plain RTP and RTCP, and knows nothing about SDP media
 // sections or packet contents.
 
-import type { Clock } from '../../../base/clock.ts';
 import type { ImpairedLink } from '../../../api/impaired-link.ts';
+import type { Clock } from '../../../base/clock.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../media/sdp/sdp-webrtc.ts';
 

@@ -2,8 +2,8 @@
 // size. The labels are HTML, so they keep their font size on a phone and on paper without a script.
 
 import type { Scale } from './axis.ts';
-import { type Html, type HtmlContent, html } from './html.ts';
 import type { HtmlTone } from './components.ts';
+import { type Html, type HtmlContent, html } from './html.ts';
 
 export interface ChartBand {
   readonly from: number;

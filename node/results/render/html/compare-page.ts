@@ -1,16 +1,16 @@
 // Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
 // confidence interval. The results come from runs.ts and evaluate.ts.
 
+import { formatDuration } from '../../../stats/units.ts';
 import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
 import { type ComparedRun, type Difference, isLeading, type RunComparisonResult } from '../../compare/runs.ts';
-import { formatDuration } from '../../../stats/units.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceName, differenceTable, isDifferent } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { timeAxis, unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
+import { banner, grid, type HtmlTone, list, modelTable, note, table, titled } from './components.ts';
 import { htmlDocument } from './document.ts';
 import type { HtmlContent } from './html.ts';
-import { banner, grid, type HtmlTone, list, modelTable, note, table, titled } from './components.ts';
 
 /** A run with the result of comparing it with the first run. */
 export interface EvaluatedRun extends ComparedRun {

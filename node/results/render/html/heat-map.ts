@@ -1,8 +1,8 @@
 // Draws a heat map of latency over time. It reveals what percentiles hide, such as a bimodal distribution or a few very
 // slow responses. Adjacent time steps are summed, and the shading is logarithmic so that a single sample stays visible.
 
-import type { HeatColumns } from '../../summary/timeline-report.ts';
 import { plural } from '../../../stats/units.ts';
+import type { HeatColumns } from '../../summary/timeline-report.ts';
 import { scaleOf, unitAxis } from './axis.ts';
 import { chartFrame, legendKey, toSvgX, toSvgY } from './chart-frame.ts';
 import { type Html, html } from './html.ts';

@@ -2,16 +2,16 @@
 // so a fault lines up with its effects. Seconds without a window become gaps. The number of lines per chart and of
 // charts per kind is limited, which limits the page size.
 
-import type { Analysis, MetricSourceData } from '../../schemas/analysis-types.ts';
-import { bandsOf } from '../../aggregate/notes.ts';
 import type { MetricUnit } from '../../../stats/stats-types.ts';
-import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { formatOffset } from '../../../stats/units.ts';
+import { bandsOf } from '../../aggregate/notes.ts';
+import type { Analysis, MetricSourceData } from '../../schemas/analysis-types.ts';
+import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { type Axis, timeAxis, unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, type ChartLine, type ChartValues, chart } from './chart.ts';
 import type { ChartBackground, ChartBand } from './chart-frame.ts';
-import type { Html, HtmlContent } from './html.ts';
 import { collapsible, grid, omittedNote } from './components.ts';
+import type { Html, HtmlContent } from './html.ts';
 
 export interface ReportContext extends Analysis {
   readonly endMs: number;

@@ -2,21 +2,21 @@
 // important sections first. Sections that do not apply to the run, such as media, meetings, faults or cost, are left
 // out.
 
+import { formatDuration, plural } from '../../../stats/units.ts';
 import type { Analysis } from '../../schemas/analysis-types.ts';
 import { targetsText } from '../../summary/target-addresses.ts';
-import { formatDuration, plural } from '../../../stats/units.ts';
 import { locationTable } from '../view/nodes.ts';
 import { overallRequests, requestTable } from '../view/requests.ts';
 import { eventTable } from '../view/run.ts';
+import { code, collapsible, labeledValues, modelTable, note } from './components.ts';
 import { htmlDocument } from './document.ts';
 import { type HtmlContent, html } from './html.ts';
-import { code, collapsible, labeledValues, modelTable, note } from './components.ts';
+import { reportContextOf } from './report-context.ts';
 import { failuresSection, meetingsSection } from './run-failures.ts';
 import { latencySection } from './run-latency.ts';
 import { costSection, generatorSection, hostsSection } from './run-machines.ts';
 import { mediaSection } from './run-metrics.ts';
 import { changesSection, faultsSection, loadSection, thresholdsSection, verdictSection } from './run-outcome.ts';
-import { reportContextOf } from './report-context.ts';
 
 function requestsSection({ summary }: Analysis): HtmlContent {
   const byGroup = summary.requests?.rows.filter(({ group }) => group !== null) ?? [];

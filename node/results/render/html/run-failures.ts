@@ -1,13 +1,13 @@
 // The report sections on failures and meetings: errors by cause, endpoint type, region and node, and errors and poor
 // media by meeting. Errors of the target and of the load generator are never added together.
 
-import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
-import { formatNameList } from '../../impact/format.ts';
 import { POOR_SCORE_BELOW } from '../../../stats/session-rows.ts';
 import { formatCount, formatDuration, formatOffset, plural } from '../../../stats/units.ts';
+import { formatNameList } from '../../impact/format.ts';
+import type { FailureRow, MeetingRow, PoorMedia } from '../../schemas/analysis-types.ts';
 import { errorTable } from '../view/run.ts';
-import { type HtmlContent, html } from './html.ts';
 import { collapsible, grid, type LabeledValue, labeledValues, longTable, modelTable, note, table, titled } from './components.ts';
+import { type HtmlContent, html } from './html.ts';
 import { formatPeriod, type ReportContext, sumColumns, timeChart } from './report-context.ts';
 
 function breakdown(what: string, all: readonly FailureRow[]): HtmlContent {

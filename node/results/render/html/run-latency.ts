@@ -2,16 +2,16 @@
 // map and as a percentile spectrum. The spectrum uses HdrHistogram's axis, on which each additional nine has the same
 // width. All other metrics follow as tables.
 
+import { ALL_GROUPS } from '../../aggregate/timeline-merged.ts';
 import { isMedia } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
-import { ALL_GROUPS } from '../../aggregate/timeline-merged.ts';
 import { unitAxis } from './axis.ts';
 import { CHART_COLOR_COUNT, chart } from './chart.ts';
+import { collapsible, grid, note, omittedNote, titled } from './components.ts';
 import { heatMap } from './heat-map.ts';
 import type { Html, HtmlContent } from './html.ts';
-import { collapsible, grid, note, omittedNote, titled } from './components.ts';
-import { metricsContent } from './run-metrics.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
+import { metricsContent } from './run-metrics.ts';
 
 const OPEN_MAX = 1;
 /** The charts of one metric take up to 150 kB. */

@@ -1,17 +1,17 @@
 // The report sections on machines: the health of the load generator, the target's host metrics from scouts and metric
 // sources, and the cost.
 
-import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-types.ts';
 import { HOST_METRICS } from '../../../stats/metrics/host-metrics.ts';
-import { formatNameList } from '../../impact/format.ts';
 import { formatCount, formatPercent, formatUsd, plural } from '../../../stats/units.ts';
+import { formatNameList } from '../../impact/format.ts';
+import type { ExternalSeries, MetricSourceData } from '../../schemas/analysis-types.ts';
 import { hostTable } from '../view/faults.ts';
 import { byImportance, nodeTable } from '../view/nodes.ts';
 import type { ChartLine } from './chart.ts';
-import type { Html, HtmlContent } from './html.ts';
 import { collapsible, grid, longTable, modelTable, note, omittedNote, tiles, titled } from './components.ts';
-import { missingList } from './run-outcome.ts';
+import type { Html, HtmlContent } from './html.ts';
 import { formatPeriod, gallery, isExternalSource, type ReportContext, timeChart } from './report-context.ts';
+import { missingList } from './run-outcome.ts';
 
 /** The total is divided evenly among the sources. Each chart takes up to 80 kB. */
 const SOURCE_CHARTS_MAX = 48;

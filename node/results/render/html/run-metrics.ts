@@ -3,8 +3,8 @@
 import { isMedia } from '../../analysis/quality.ts';
 import type { MetricSummary } from '../../schemas/summary-types.ts';
 import { browserTable, metricTables, worstStreamTable } from '../view/metrics.ts';
-import type { Html, HtmlContent } from './html.ts';
 import { collapsible, modelTable, titled } from './components.ts';
+import type { Html, HtmlContent } from './html.ts';
 import { gallery, type ReportContext, timeChart } from './report-context.ts';
 
 export function metricsContent(metrics: readonly MetricSummary[]): HtmlContent {

@@ -1,18 +1,18 @@
 // The first sections of the report: verdict, missing data, planned and delivered load, thresholds, the biggest changes
 // and the impact of faults. The verdict and its reasons are taken unchanged from the summary.
 
-import type { LevelShift, MissingData } from '../../schemas/analysis-types.ts';
-import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../../impact/format.ts';
-import { type KeyMetric, keyMetrics } from '../../summary/key-metrics.ts';
 import { formatCount, formatOffset, formatValue } from '../../../stats/units.ts';
+import { injectionDetails, injectionName, injectionText, searchText, unhealedFaults } from '../../impact/format.ts';
+import type { LevelShift, MissingData } from '../../schemas/analysis-types.ts';
+import { type KeyMetric, keyMetrics } from '../../summary/key-metrics.ts';
 import { impactTable, RECOVERY_NOTE } from '../view/faults.ts';
 import { runDurationText } from '../view/outcome.ts';
 import { isMet, loadTable, secondaryMetrics, thresholdTable } from '../view/run.ts';
 import type { ChartLine } from './chart.ts';
-import { type HtmlContent, html } from './html.ts';
 import { badge, banner, collapsible, grid, type LabeledValue, labeledValues, list, modelTable, note, tiles, titled } from './components.ts';
-import { mainLatencies } from './run-latency.ts';
+import { type HtmlContent, html } from './html.ts';
 import { formatPeriod, gallery, isExternalSource, type ReportContext, sumColumns, timeChart } from './report-context.ts';
+import { mainLatencies } from './run-latency.ts';
 
 const VERDICT_BANNERS = {
   pass: { tone: 'good', word: 'Passed' },

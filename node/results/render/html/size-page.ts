@@ -1,8 +1,7 @@
 // Renders the result of a capacity search as an HTML page: the capacity, throughput and latency against load with the
 // fitted Universal Scalability Law, and all steps.
 
-import { measuresTarget, sizingExitOf } from '../../capacity/results.ts';
-import type { SearchStep, SearchStepOutcome, Sizing } from '../../capacity/types.ts';
+import { formatClock, formatMs, formatNumber } from '../../../stats/units.ts';
 import {
   fitLines,
   formatSearchLoad,
@@ -13,12 +12,13 @@ import {
   sizingHeadline,
   stepOutcomeLabel,
 } from '../../capacity/format.ts';
-import { formatClock, formatMs, formatNumber } from '../../../stats/units.ts';
+import { measuresTarget, sizingExitOf } from '../../capacity/results.ts';
+import type { SearchStep, SearchStepOutcome, Sizing } from '../../capacity/types.ts';
 import { unitAxis } from './axis.ts';
 import { type ChartLine, chart } from './chart.ts';
+import { badge, banner, grid, type HtmlTone, list, table } from './components.ts';
 import { htmlDocument } from './document.ts';
 import type { HtmlContent } from './html.ts';
-import { badge, banner, grid, type HtmlTone, list, table } from './components.ts';
 
 const TONES: Readonly<Record<SearchStepOutcome, HtmlTone>> = {
   held: 'good',

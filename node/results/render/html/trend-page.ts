@@ -1,8 +1,5 @@
 // Renders a trend as an HTML page: step changes and drifts, a chart of each metric across the runs, and the list of runs.
 
-import { RUNS_MIN } from '../../trend/steps.ts';
-import { hasRegressed } from '../../trend/trend.ts';
-import type { Trend, TrendDrift, TrendMetric, TrendStep } from '../../trend/types.ts';
 import {
   formatChangeInterval,
   formatChangeLevels,
@@ -12,11 +9,14 @@ import {
   trendFinding,
   trendScope,
 } from '../../trend/format.ts';
+import { RUNS_MIN } from '../../trend/steps.ts';
+import { hasRegressed } from '../../trend/trend.ts';
+import type { Trend, TrendDrift, TrendMetric, TrendStep } from '../../trend/types.ts';
 import { unitAxis } from './axis.ts';
 import { chart } from './chart.ts';
+import { badge, banner, grid, longTable, note, omittedNote } from './components.ts';
 import { htmlDocument } from './document.ts';
 import type { HtmlContent } from './html.ts';
-import { badge, banner, grid, longTable, note, omittedNote } from './components.ts';
 
 /** Maximum number of charts in one section. */
 const CHARTS_MAX = 24;

@@ -1,12 +1,12 @@
 // Renders the comparison of two runs in the terminal: the budgets, the verdict of each run, the significant differences,
 // and then all requests and metrics side by side.
 
-import { sanitizeLine } from '../../../base/sanitize-text.ts';
 import { EXIT } from '../../../base/errors.ts';
+import { sanitizeLine } from '../../../base/sanitize-text.ts';
+import { formatCount } from '../../../stats/units.ts';
 import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
 import type { RunComparisonResult } from '../../compare/runs.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
-import { formatCount } from '../../../stats/units.ts';
 import { metricComparison, requestComparison } from '../view/comparison.ts';
 import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';

@@ -1,8 +1,8 @@
 // Formats media and streaming quality as one line per endpoint type, for the compact summary and the live view.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { TypeQuality } from '../../schemas/summary-types.ts';
 import { formatValue } from '../../../stats/units.ts';
+import type { TypeQuality } from '../../schemas/summary-types.ts';
 import type { Style } from './style.ts';
 import { displayWidth, padRight, wrapItems } from './text.ts';
 

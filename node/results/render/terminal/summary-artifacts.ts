@@ -1,8 +1,8 @@
 // The artifacts section of a summary: the size of the store, and the files that are missing from each node.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { ArtifactsSummary, Summary } from '../../schemas/summary-types.ts';
 import { formatCount } from '../../../stats/units.ts';
+import type { ArtifactsSummary, Summary } from '../../schemas/summary-types.ts';
 import { artifactStateText } from '../view/run.ts';
 import { heading, type TerminalPage } from './page.ts';
 import { truncate } from './text.ts';

@@ -3,9 +3,9 @@
 // for thresholds that are not met, reasons for the verdict, and faults that were not healed.
 
 import { shellJoin } from '../../../base/shell-quote.ts';
+import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { mainReasonOf } from '../../summary/main-reason.ts';
 import { qualityValues } from '../../summary/quality-metrics.ts';
-import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
 import { createPage, heading, joinSections, omittedLines, type TerminalFormat, type TerminalPage } from './page.ts';
 import { qualityLines } from './quality-lines.ts';
 import { compactImpactLines, unhealedFaultLines } from './summary-faults.ts';

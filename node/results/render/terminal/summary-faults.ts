@@ -2,10 +2,10 @@
 // fault, and the hosts that scouts monitored.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { FaultsSummary, InjectionSummary } from '../../schemas/impact-types.ts';
-import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../impact/format.ts';
-import type { Summary } from '../../schemas/summary-types.ts';
 import { formatDuration } from '../../../stats/units.ts';
+import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../impact/format.ts';
+import type { FaultsSummary, InjectionSummary } from '../../schemas/impact-types.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 import { hostTable, impactTable } from '../view/faults.ts';
 import { omittedLines, type TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';

@@ -2,8 +2,8 @@
 // the others.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { formatCount, formatMs, formatPercent, plural, truncatedList } from '../../../stats/units.ts';
+import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { locationTable, nodeTable } from '../view/nodes.ts';
 import { errorTable, eventTable } from '../view/run.ts';
 import { omittedLines, type TerminalPage } from './page.ts';

@@ -1,7 +1,7 @@
 // The load section of a terminal summary: the table by group, and sparklines of the planned and the active load.
 
-import type { Summary } from '../../schemas/summary-types.ts';
 import { formatCount } from '../../../stats/units.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 import { loadTable } from '../view/run.ts';
 import type { TerminalPage } from './page.ts';
 import { sectionLines } from './sections.ts';

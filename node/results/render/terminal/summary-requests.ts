@@ -2,8 +2,8 @@
 // one row for each group. Requests that do not fit are summed in one row without percentiles, because percentiles
 // cannot be merged.
 
-import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { plural } from '../../../stats/units.ts';
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { overallRequests, requestTable } from '../view/requests.ts';
 import { filterColumns } from '../view/table.ts';
 import type { TerminalPage } from './page.ts';

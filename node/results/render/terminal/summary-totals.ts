@@ -1,8 +1,8 @@
 // The totals below the verdict of a compact summary: requests, checks, load, cost and artifacts, one labeled line each.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { Summary } from '../../schemas/summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatRate, plural, truncatedList } from '../../../stats/units.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 import { failureRate } from '../view/requests.ts';
 import { artifactStateText, costText } from '../view/run.ts';
 import type { TerminalPage } from './page.ts';

@@ -1,8 +1,8 @@
 // The verdict in a terminal summary: the headline, the reasons, and the main reason with its hint.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import { mainReasonOf } from '../../summary/main-reason.ts';
 import type { Summary, VerdictReason } from '../../schemas/summary-types.ts';
+import { mainReasonOf } from '../../summary/main-reason.ts';
 import { outcomeOf, runDurationText } from '../view/outcome.ts';
 import type { TerminalPage } from './page.ts';
 import { displayWidth, justify, truncate, wrap } from './text.ts';

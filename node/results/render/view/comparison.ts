@@ -2,9 +2,18 @@
 // large changes, but do not test for significance. ../../compare/runs.ts does that, and differences.ts presents it.
 
 import { type BetterDirection, betterDirectionOf } from '../../../stats/direction.ts';
-import { mainReasonOf } from '../../summary/main-reason.ts';
+import {
+  formatChangePercent,
+  formatCount,
+  formatDuration,
+  formatMs,
+  formatPercent,
+  formatRate,
+  formatUsd,
+  formatValue,
+} from '../../../stats/units.ts';
 import type { MetricSummary, RequestSummary, Summary } from '../../schemas/summary-types.ts';
-import { formatChangePercent, formatCount, formatDuration, formatMs, formatPercent, formatRate, formatUsd, formatValue } from '../../../stats/units.ts';
+import { mainReasonOf } from '../../summary/main-reason.ts';
 import { formatPerSecond, metricNameCell } from './metrics.ts';
 import { outcomeOf } from './outcome.ts';
 import { failureRate } from './requests.ts';

@@ -1,8 +1,8 @@
 // The statistical results of a comparison as tables: each difference with its confidence interval, and each budget.
 
+import { formatChangePercent, formatMeasured, formatValue } from '../../../stats/units.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../../compare/evaluate.ts';
 import { type Difference, isLeading, type RunComparisonResult, VERDICTS } from '../../compare/runs.ts';
-import { formatChangePercent, formatMeasured, formatValue } from '../../../stats/units.ts';
 import { formatPerSecond } from './metrics.ts';
 import { buildTable, NONE, type Table, type TableCell } from './table.ts';
 

@@ -1,7 +1,7 @@
 // The tables of fault impact and of the hosts that scouts monitored. The cell texts come from ../impact/format.ts.
 
-import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
 import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../../impact/format.ts';
+import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
 import type { TableCell, TableColumn, TableSection } from './table.ts';
 
 /** A narrow terminal drops these columns, starting with the last. */

@@ -2,8 +2,8 @@
 // streams with the lowest scores.
 
 import { seriesLabel } from '../../../stats/series.ts';
-import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
 import { formatCount, formatPercent, formatRate, formatValue } from '../../../stats/units.ts';
+import type { MetricSummary, MetricValues, Summary } from '../../schemas/summary-types.ts';
 import { buildTable, type ColumnDefinition, NONE, type Table, type TableCell, type TableSection } from './table.ts';
 
 type Trend = Extract<MetricValues, { kind: 'trend' }>;

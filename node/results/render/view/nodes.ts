@@ -1,7 +1,7 @@
 // The tables on the load generator: the health of each node, and the results by provider and region.
 
-import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatValue, plural } from '../../../stats/units.ts';
+import type { LocationSummary, NodeSummary, Summary } from '../../schemas/summary-types.ts';
 import { buildTable, type CellTone, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
 
 const MISSING: TableCell = { text: NONE, short: '' };

@@ -2,8 +2,8 @@
 // code, but is shown as `stopped` because nothing in it failed.
 
 import { EXIT } from '../../../base/errors.ts';
-import type { Summary } from '../../schemas/summary-types.ts';
 import { formatDuration } from '../../../stats/units.ts';
+import type { Summary } from '../../schemas/summary-types.ts';
 
 /** The verdict type is generic because a list of runs also contains runs without a verdict. */
 export const outcomeOf = <Verdict extends string>(run: { verdict: Verdict; exitCode: number | null }): Verdict | 'stopped' =>

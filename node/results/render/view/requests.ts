@@ -1,7 +1,7 @@
 // The table of requests: rate, failures and latency percentiles for each request name.
 
-import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { formatCount, formatMs, formatPercent, formatRate } from '../../../stats/units.ts';
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { buildTable, type ColumnDefinition, NONE, type TableCell, type TableSection } from './table.ts';
 
 /** Returns null if the endpoint type does not report whether these requests failed. */

@@ -1,8 +1,8 @@
 // Helpers for comparing two runs: they pair the requests, check whether both runs applied the same load, and order the
 // runs.
 
-import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 import { formatDuration } from '../../../stats/units.ts';
+import type { RequestSummary, Summary } from '../../schemas/summary-types.ts';
 
 /** The same request in both runs. An element is undefined if that run did not make the request. */
 export type RequestPair = readonly [first: RequestSummary | undefined, second: RequestSummary | undefined];

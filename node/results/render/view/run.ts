@@ -1,8 +1,8 @@
 // The tables and totals that describe a run as a whole: thresholds, load, errors, events, files, artifacts and cost.
 
-import type { KeyMetric } from '../../summary/key-metrics.ts';
-import type { ArtifactsSummary, ErrorsSummary, EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
 import { formatBytes, formatCount, formatMeasured, formatOffset, formatPercent, formatUsd, plural } from '../../../stats/units.ts';
+import type { ArtifactsSummary, ErrorsSummary, EventSummary, GroupSummary, Summary, ThresholdResult } from '../../schemas/summary-types.ts';
+import type { KeyMetric } from '../../summary/key-metrics.ts';
 import { latencyText } from './requests.ts';
 import { buildTable, type CellTone, type TableCell, type TableSection } from './table.ts';
 

@@ -3,8 +3,8 @@
 // become chart markers.
 
 import { z } from 'zod';
-import { serverTimeMsOf, urlBelow, validateSourceAddress } from '../shared/source-request.ts';
 import type { PullContext, PulledSource, SourceContext, SourceResponse } from '../metric.ts';
+import { serverTimeMsOf, urlBelow, validateSourceAddress } from '../shared/source-request.ts';
 import { type CheckMetric, parseCheckOutput } from './check-output.ts';
 
 const PAGE_EVENTS = 200;

@@ -7,8 +7,8 @@ import { formatDuration } from '../../../base/duration.ts';
 import { fail, ok, type Result } from '../../../base/errors.ts';
 import type { MetricSourceData } from '../../schemas/analysis-types.ts';
 import type { PulledSource, SourceContext, SourceSettings, SourceTimeRange } from '../metric.ts';
-import { requestSource } from './source-request.ts';
 import { beginReading, gapOf, NO_DATA_MESSAGE, safeText } from './reading-builder.ts';
+import { requestSource } from './source-request.ts';
 
 /** Uncertainty of a Date header: it has whole seconds, and servers cache it for one more. */
 const CLOCK_UNCERTAINTY_MS = 1500;

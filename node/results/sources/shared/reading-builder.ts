@@ -3,8 +3,8 @@
 // Anything dropped by a limit is reported as a gap.
 
 import { sanitizeLine } from '../../../base/sanitize-text.ts';
-import type { ExternalSeries, Marker, MetricSourceData, MissingData } from '../../schemas/analysis-types.ts';
 import { seriesKey, seriesLabel } from '../../../stats/series.ts';
+import type { ExternalSeries, Marker, MetricSourceData, MissingData } from '../../schemas/analysis-types.ts';
 import type { ReadingSink, SourceSeriesId, SourceTimeRange } from '../metric.ts';
 import { addSample, createMinMaxSeries, type MinMaxSeries, peakOf, pointsOf, type TimedValue } from './min-max-series.ts';
 

@@ -7,9 +7,9 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { MetricSourceData } from '../../schemas/analysis-types.ts';
-import { metricUnitSchema } from './source-config.ts';
 import type { ChosenSource } from './pull.ts';
 import { gapOf } from './reading-builder.ts';
+import { metricUnitSchema } from './source-config.ts';
 
 export const SAVED_READINGS_FILE = 'sources.json';
 

@@ -2,9 +2,9 @@
 // The response size is limited, and redirects are not followed because they would forward the credentials. Errors have
 // user-facing messages.
 
+import { exponentialBackoff, parseRetryAfterMs } from '../../../base/backoff.ts';
 import { getAtJsonPath } from '../../../base/json-path.ts';
 import { networkDetail } from '../../../base/network-cause.ts';
-import { exponentialBackoff, parseRetryAfterMs } from '../../../base/backoff.ts';
 import type { SourceRequest, SourceResponse } from '../metric.ts';
 
 /** The parsed response takes several times as much memory. */

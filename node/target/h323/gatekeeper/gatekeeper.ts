@@ -2,7 +2,7 @@
 // responds to their source address, expires registrations periodically, and runs the relay if calls are routed.
 
 import { toTransport } from '../../../protocols/h323/addresses.ts';
-import type { NetAddress, UdpSocket } from '../../../protocols/media/udp/udp.ts';
+import { choiceName, decodePer } from '../../../protocols/h323/codec/per/codec.ts';
 import { RasMessage } from '../../../protocols/h323/codec/ras.ts';
 import {
   encodeRas,
@@ -11,9 +11,9 @@ import {
   reasonName,
   unknownMessageResponseFor,
 } from '../../../protocols/h323/codec/ras-messages.ts';
-import { choiceName, decodePer } from '../../../protocols/h323/codec/per/codec.ts';
-import { denialOf, GATEKEEPER_ID, type GatekeeperContext, handleRasMessage } from './ras-handlers.ts';
+import type { NetAddress, UdpSocket } from '../../../protocols/media/udp/udp.ts';
 import { PasswordCheck } from './password-check.ts';
+import { denialOf, GATEKEEPER_ID, type GatekeeperContext, handleRasMessage } from './ras-handlers.ts';
 import { startRelay } from './relay.ts';
 import type { Gatekeeper, GatekeeperInit } from './types.ts';
 import { GatekeeperZone } from './zone.ts';

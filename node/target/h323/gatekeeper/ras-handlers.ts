@@ -3,12 +3,12 @@
 // its own host, so the gatekeeper cannot be made to connect to a third party.
 
 import { fromAliases, fromTransport, hexOf, toAliases, toTransport } from '../../../protocols/h323/addresses.ts';
-import type { H323Address } from '../../../protocols/h323/types.ts';
-import type { NetAddress } from '../../../protocols/media/udp/udp.ts';
 import { H225_PROTOCOL } from '../../../protocols/h323/codec/h225-common.ts';
 import { HMAC_SHA1_96 } from '../../../protocols/h323/codec/h235-auth.ts';
 import type { RasBody, RasMessage } from '../../../protocols/h323/codec/ras.ts';
 import { bandwidthUnits } from '../../../protocols/h323/codec/ras-messages.ts';
+import type { H323Address } from '../../../protocols/h323/types.ts';
+import type { NetAddress } from '../../../protocols/media/udp/udp.ts';
 import type { RasSecurityError } from './password-check.ts';
 import type { GatekeeperInit } from './types.ts';
 import type { GatekeeperZone, ZoneMember } from './zone.ts';

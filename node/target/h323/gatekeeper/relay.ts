@@ -6,11 +6,11 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { H323UserInformation, type Setup } from '../../../protocols/h323/codec/h225.ts';
 import { H225_PROTOCOL } from '../../../protocols/h323/codec/h225-common.ts';
+import { decodePer, encodePer } from '../../../protocols/h323/codec/per/codec.ts';
 import { decodeQ931, encodeQ931, Q931_TYPE } from '../../../protocols/h323/codec/q931.ts';
 import { encodeTpkt, TpktFramer } from '../../../protocols/h323/codec/tpkt.ts';
-import { decodePer, encodePer } from '../../../protocols/h323/codec/per/codec.ts';
-import { callIdOf } from './ras-handlers.ts';
 import type { PasswordCheck } from './password-check.ts';
+import { callIdOf } from './ras-handlers.ts';
 import type { GatekeeperInit } from './types.ts';
 import type { GatekeeperZone, ZoneCall } from './zone.ts';
 

@@ -3,14 +3,14 @@
 
 import { z } from 'zod';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
-import { createRng } from '../../../../node/base/rng.ts';
 import type { EndpointContext } from '../../../../node/api/endpoint.ts';
+import { createRng } from '../../../../node/base/rng.ts';
 import { createHlsSeries } from '../../../../node/protocols/hls/metrics.ts';
 import { streamFields } from '../../../../node/protocols/hls/options.ts';
 import { HlsViewerGroup, PlaybackSession } from '../../../../node/protocols/hls/playback-session.ts';
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
-import type { Recorder, Tags } from '../../../../node/stats/stats-types.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+import type { Recorder, Tags } from '../../../../node/stats/stats-types.ts';
 
 export interface ViewerPlayback {
   firstFrameMs: number | null;

@@ -4,12 +4,7 @@
 import { expect, it } from 'vitest';
 import type { Cloud } from '../../../../bootstrap/cloud.ts';
 import type { FleetComponents, FleetRecord } from '../../../../bootstrap/fleet-record.ts';
-import {
-  createLaunchTeardown,
-  exitAfterTeardown,
-  type LaunchTeardown,
-  unconfirmedTeardown,
-} from '../../../../node/app/launch/teardown.ts';
+import { createLaunchTeardown, exitAfterTeardown, type LaunchTeardown, unconfirmedTeardown } from '../../../../node/app/launch/teardown.ts';
 import { wait } from '../../../../node/runtime/runtime-clock.ts';
 import { type MemoryCloud, memoryCloud } from '../../../support/clouds/memory.ts';
 import { createManualRuntimeClock, type ManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';

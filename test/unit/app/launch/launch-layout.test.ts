@@ -3,13 +3,13 @@
 
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../../../bootstrap/launch-request.ts';
-import type { Result } from '../../../../node/base/errors.ts';
 import { capacityShortfall, minEqualNodesProblem } from '../../../../node/app/launch/capacity.ts';
 import { costLines, costOfLaunch, type LaunchedPlan } from '../../../../node/app/launch/cost.ts';
-import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
 import { membersOf } from '../../../../node/app/launch/instance-mix.ts';
+import { committeeOf, type LayoutFlags, layoutLines, planLayout } from '../../../../node/app/launch/layout.ts';
 import { placeWithMinNodes } from '../../../../node/app/plan/placed-plan.ts';
 import { readScenario } from '../../../../node/app/plan/read-scenario.ts';
+import type { Result } from '../../../../node/base/errors.ts';
 import { DEFAULT_TIMING } from '../../../../node/core/config.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 

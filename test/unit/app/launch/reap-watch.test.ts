@@ -8,10 +8,10 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { CloudLaunchRequest } from '../../../../bootstrap/cloud.ts';
 import { combineJournals, type LaunchJournals } from '../../../../bootstrap/launch-journals.ts';
 import { CLOCK_SKEW_ALLOWANCE_MS } from '../../../../bootstrap/orphaned-runs.ts';
-import { fail, ok } from '../../../../node/base/errors.ts';
 import type { CloudOpener } from '../../../../node/app/launch/orphaned-runs.ts';
 import { formatReapEvent, type ReapEvent } from '../../../../node/app/launch/reap-events.ts';
 import { watchRuns } from '../../../../node/app/launch/reap-watch.ts';
+import { fail, ok } from '../../../../node/base/errors.ts';
 import { type MemoryCloud, memoryCloud } from '../../../support/clouds/memory.ts';
 
 const START = 1_900_000_000_000;

@@ -1,14 +1,14 @@
 // Tests how `run --once` masks, limits and formats what it prints.
 
 import { describe, expect, test } from 'vitest';
-import type { TraceMessage } from '../../../../node/base/trace.ts';
 import { createEventLog } from '../../../../node/app/once/event-log.ts';
 import type { PrintedEvent, PrintedMessage } from '../../../../node/app/once/events.ts';
 import { createMasker, NO_MASKING } from '../../../../node/app/once/masking.ts';
 import { createRenderer } from '../../../../node/app/once/render.ts';
 import { sanitize } from '../../../../node/app/once/sanitize.ts';
-import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+import type { TraceMessage } from '../../../../node/base/trace.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
+import { createTimers } from '../../../../node/runtime/worker/timers.ts';
 
 const message = (parts: Partial<TraceMessage>): TraceMessage => ({
   kind: 'message',

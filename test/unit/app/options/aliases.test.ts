@@ -2,15 +2,15 @@
 
 import { describe, expect, it } from 'vitest';
 import { addOlderFlags, OLDER_FLAGS } from '../../../../node/app/options/flag-aliases.ts';
-import { commandTable } from '../../../../node/cli/command-table.ts';
-import { makePlan } from '../../../../node/plan/plan.ts';
-import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
-import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
-import { parseScoutFile } from '../../../../node/faults/scout/scout-file.ts';
-import { editorSchemaText } from '../../../../node/scenario/json-schema.ts';
 import { STANDARD_KEYS, standardKey } from '../../../../node/base/yaml/key-aliases.ts';
-import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { renderProblems } from '../../../../node/base/yaml/problems.ts';
+import { commandTable } from '../../../../node/cli/command-table.ts';
+import { parseScoutFile } from '../../../../node/faults/scout/scout-file.ts';
+import { makePlan } from '../../../../node/plan/plan.ts';
+import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
+import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
+import { editorSchemaText } from '../../../../node/scenario/json-schema.ts';
+import { parseScenario } from '../../../../node/scenario/parse.ts';
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 const faultTypes = await loadFaultTypes();

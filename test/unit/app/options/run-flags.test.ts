@@ -2,8 +2,8 @@
 
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { command as launch } from '../../../../node/cli/commands/launch.ts';
 import { runFlags } from '../../../../node/app/options/run-flags.ts';
+import { command as launch } from '../../../../node/cli/commands/launch.ts';
 import { command as run } from '../../../../node/cli/commands/run.ts';
 import { command as seed } from '../../../../node/cli/commands/seed.ts';
 

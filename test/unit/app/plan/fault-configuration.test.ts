@@ -4,18 +4,18 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import type { Result } from '../../../../node/base/errors.ts';
 import { buildBreakCommand, buildHealCommand, exampleText } from '../../../../node/app/faults/fault-commands.ts';
 import { type KnownHost, planFaults } from '../../../../node/app/plan/fault-plan.ts';
 import { renderFaultPlan } from '../../../../node/app/plan/fault-plan-view.ts';
-import { isFaultCommand } from '../../../../node/faults/scheduler/log-messages.ts';
-import type { BreakRequest } from '../../../../node/plan/fault-format.ts';
-import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
-import type { StatusView } from '../../../../node/runtime/control-handler.ts';
-import { parseScoutFile } from '../../../../node/faults/scout/scout-file.ts';
-import { parseScenario } from '../../../../node/scenario/parse.ts';
+import type { Result } from '../../../../node/base/errors.ts';
 import { renderProblem, renderProblems } from '../../../../node/base/yaml/problems.ts';
 import { typeRowOf } from '../../../../node/console/server/fault-rows.ts';
+import { isFaultCommand } from '../../../../node/faults/scheduler/log-messages.ts';
+import { parseScoutFile } from '../../../../node/faults/scout/scout-file.ts';
+import type { BreakRequest } from '../../../../node/plan/fault-format.ts';
+import type { StatusView } from '../../../../node/runtime/control-handler.ts';
+import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
+import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { mockEndpointKinds } from '../../../support/scenarios.ts';
 
 const faultTypes = await loadFaultTypes();

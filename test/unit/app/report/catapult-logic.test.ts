@@ -6,8 +6,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import {
+  argsBeyondForm,
+  readStartRecord,
+  rerunArgs,
+  type StartRecord,
+  writeStartRecord,
+} from '../../../../node/app/report/start-record.ts';
 import { shellJoin } from '../../../../node/base/shell-quote.ts';
-import { argsBeyondForm, readStartRecord, rerunArgs, type StartRecord, writeStartRecord } from '../../../../node/app/report/start-record.ts';
 import {
   formatOnArgument,
   localOnly,
@@ -15,7 +21,13 @@ import {
   toInstancesForm,
   toInstancesRequest,
 } from '../../../../node/console/page/src/catapult/placements.ts';
-import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from '../../../../node/console/page/src/scoreboard/scaling.ts';
+import {
+  ALL_GROUPS_CHOICE,
+  factorsAfterCommand,
+  isPaused,
+  scaleCommands,
+  selectedFactor,
+} from '../../../../node/console/page/src/scoreboard/scaling.ts';
 import type { CostView, GroupFactor } from '../../../../node/console/protocol.ts';
 import { factorsOf } from '../../../../node/console/server/factors.ts';
 import { checkAcceptedCost } from '../../../../node/console/server/launches.ts';

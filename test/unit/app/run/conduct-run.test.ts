@@ -2,12 +2,12 @@
 // wait is aborted with its reason, and SIGTERM limits the drain time.
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { makeSwarm } from '../../../../node/app/control/operator.ts';
+import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
 import type { Seed } from '../../../../node/app/run/compose-seed.ts';
 import { driveRun, type ManagedNodes } from '../../../../node/app/run/drive-run.ts';
-import { openNodeConsole } from '../../../../node/console/node-console.ts';
-import { makeSwarm } from '../../../../node/app/control/operator.ts';
 import type { PreparedRun } from '../../../../node/app/run/prepare-run.ts';
-import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
+import { openNodeConsole } from '../../../../node/console/node-console.ts';
 import { exitOfSignal } from '../../../../node/core/node.ts';
 import type { NodeExit } from '../../../../node/runtime/node-contract.ts';
 

@@ -3,16 +3,15 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
-import { metricComparison, requestComparison, runComparison } from '../../../../node/results/render/view/comparison.ts';
-import { olderFirst } from '../../../../node/results/render/view/run-pairs.ts';
-import { reconnectDelayMs } from '../../../../node/console/page/src/state/backoff.ts';
 import { commonCauses, latencyChart } from '../../../../node/console/page/src/charts/chart-list.ts';
+import { downsampleColumns, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
 import { bandLabel, computeHeatGrid } from '../../../../node/console/page/src/charts/heat-bands.ts';
-import { ALL_GROUPS_KEY, causeKey, loadKey, metricKey, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
-import { annotationsAt, annotationsOf, formatAnnotationLength } from '../../../../node/console/page/src/state/annotations.ts';
 import { findNodes, sortNodes, sumsByLabel } from '../../../../node/console/page/src/report/node-rows.ts';
+import { annotationsAt, annotationsOf, formatAnnotationLength } from '../../../../node/console/page/src/state/annotations.ts';
+import { reconnectDelayMs } from '../../../../node/console/page/src/state/backoff.ts';
+import { ChartWindow } from '../../../../node/console/page/src/state/chart-window.ts';
 import { type CompletionSchema, completionsAt } from '../../../../node/console/page/src/state/completions.ts';
+import { ALL_GROUPS_KEY, causeKey, loadKey, metricKey, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import {
   breakableSegments,
   displayText,
@@ -24,9 +23,10 @@ import {
   nameLengthOf,
   truncateText,
 } from '../../../../node/console/page/src/state/text.ts';
-import { downsampleColumns, sumHistoryColumns } from '../../../../node/console/page/src/charts/downsample-columns.ts';
-import { ChartWindow } from '../../../../node/console/page/src/state/chart-window.ts';
 import type { EventRow, TimelineMessage } from '../../../../node/console/protocol.ts';
+import { metricComparison, requestComparison, runComparison } from '../../../../node/results/render/view/comparison.ts';
+import { olderFirst } from '../../../../node/results/render/view/run-pairs.ts';
+import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 
 const message = (isWhole: boolean, seconds: readonly number[], value = (second: number): number => second): TimelineMessage => ({

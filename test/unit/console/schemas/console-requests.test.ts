@@ -4,7 +4,13 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
 import { apiErrorSchema } from '../../../../node/console/schemas/problems.ts';
-import { type ApiRequestOptions, type ApiResponse, closeConsoles, createConsoleHarness, now } from '../../../support/console/console-harness.ts';
+import {
+  type ApiRequestOptions,
+  type ApiResponse,
+  closeConsoles,
+  createConsoleHarness,
+  now,
+} from '../../../support/console/console-harness.ts';
 
 const DAY_MS = 86_400_000;
 afterAll(closeConsoles);

@@ -6,15 +6,15 @@ import { fileURLToPath } from 'node:url';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import { afterAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { named, schemaOf } from '../../../../node/results/schemas/builders.ts';
 import { liveMessageSchema } from '../../../../node/console/schemas/live.ts';
 import { ERROR_STATUSES } from '../../../../node/console/schemas/problems.ts';
 import { describeApi } from '../../../../node/console/server/openapi.ts';
 import { API } from '../../../../node/console/server/routes.ts';
+import { named, schemaOf } from '../../../../node/results/schemas/builders.ts';
 import { expectDocumentedResponse } from '../../../support/console/api-responses.ts';
+import { closeConsoles, createConsoleHarness } from '../../../support/console/console-harness.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 import { startDemo } from '../../../support/console-demo/server.ts';
-import { closeConsoles, createConsoleHarness } from '../../../support/console/console-harness.ts';
 import { markedTables } from '../../../support/docs/docs.ts';
 
 afterAll(closeConsoles);

@@ -1,9 +1,9 @@
 // Tests the node rows of the live state: values are rounded, and departed nodes have no active load.
 
 import { expect, it } from 'vitest';
-import type { NodeHealth } from '../../../../node/runtime/statistics/collector.ts';
-import type { StatusNode, StatusView } from '../../../../node/runtime/control-handler.ts';
 import { liveStateOf } from '../../../../node/console/server/state.ts';
+import type { StatusNode, StatusView } from '../../../../node/runtime/control-handler.ts';
+import type { NodeHealth } from '../../../../node/runtime/statistics/collector.ts';
 
 const health: NodeHealth = {
   active: 7,

@@ -3,11 +3,11 @@
 
 import { expect, it } from 'vitest';
 import { fail, ok, type Result } from '../../../../node/base/errors.ts';
-import type { RunReport, TimelineResponse } from '../../../../node/runtime/statistics/collector.ts';
-import type { EventNote } from '../../../../node/runtime/event-notes.ts';
-import type { StatusView } from '../../../../node/runtime/control-handler.ts';
 import type { LiveMessage, StartedProcessView } from '../../../../node/console/protocol.ts';
 import { createLiveFeed, type FeedSource } from '../../../../node/console/server/live-feed.ts';
+import type { StatusView } from '../../../../node/runtime/control-handler.ts';
+import type { EventNote } from '../../../../node/runtime/event-notes.ts';
+import type { RunReport, TimelineResponse } from '../../../../node/runtime/statistics/collector.ts';
 
 const gone = fail({ code: 'QUILT_RUN_OVER', message: 'nobody answers' });
 

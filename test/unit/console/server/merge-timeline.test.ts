@@ -2,8 +2,8 @@
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { LiveTimeline } from '../../../../node/runtime/statistics/collector.ts';
 import { mergeTimeline } from '../../../../node/console/server/merge-timeline.ts';
+import type { LiveTimeline } from '../../../../node/runtime/statistics/collector.ts';
 
 /** Returns the points of a run of `length` seconds from `from` on. Its series and heat map start at `seriesFrom`. */
 function partOf(length: number, from: number, seriesFrom: number): LiveTimeline {

@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { encodeWindow } from '../../../../node/stats/window-codec.ts';
-import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
 import { createRunList, type RunList } from '../../../../node/console/server/run-list.ts';
+import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
+import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 const ID = '2026-11-28T10-00-00-mine';

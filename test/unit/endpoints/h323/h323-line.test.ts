@@ -2,12 +2,12 @@
 // call and mock media.
 
 import { expect, it, vi } from 'vitest';
-import type { CallStreams } from '../../../../node/protocols/calls/streams.ts';
-import type { CallListener } from '../../../../node/protocols/calls/types.ts';
+import { H323CallAdapter, type H323CallGroup } from '../../../../node/endpoints/h323/call-adapter.ts';
 import { createOffers } from '../../../../node/endpoints/h323/channels.ts';
 import { h323StreamsOf } from '../../../../node/endpoints/h323/compile.ts';
-import { H323CallAdapter, type H323CallGroup } from '../../../../node/endpoints/h323/call-adapter.ts';
 import { optionsSchema } from '../../../../node/endpoints/h323/options.ts';
+import type { CallStreams } from '../../../../node/protocols/calls/streams.ts';
+import type { CallListener } from '../../../../node/protocols/calls/types.ts';
 import type { LogicalChannel } from '../../../../node/protocols/h323/control/types.ts';
 import type { H323Call, H323EventListener as StackListener } from '../../../../node/protocols/h323/types.ts';
 

@@ -2,22 +2,22 @@
 // media from an unsignaled address, required session timers, and registrars that are temporarily down.
 
 import { describe, expect, it } from 'vitest';
-import { createRng } from '../../../../node/base/rng.ts';
 import type { EndpointContext } from '../../../../node/api/endpoint.ts';
+import { createRng } from '../../../../node/base/rng.ts';
 import type { SipGroup } from '../../../../node/endpoints/sip/group.ts';
 import { SipPhone } from '../../../../node/endpoints/sip/phone.ts';
 import { hostNameIn, withAddress } from '../../../../node/endpoints/sip/sdp-hostnames.ts';
-import { Demux, type DemuxStream, UNBOUND } from '../../../../node/protocols/media/demux.ts';
 import { compileTemplate } from '../../../../node/plan/template.ts';
-import { sdpOf } from '../../../../node/protocols/sip/body.ts';
-import { negotiateSessionTimer } from '../../../../node/protocols/sip/session-timer.ts';
-import type { SipRegisterInit, SipRegistrationEvent } from '../../../../node/protocols/sip/types.ts';
+import { Demux, type DemuxStream, UNBOUND } from '../../../../node/protocols/media/demux.ts';
 import { parseSdp } from '../../../../node/protocols/media/sdp/sdp.ts';
 import { makeOffer } from '../../../../node/protocols/media/sdp/sdp-offer.ts';
+import { sdpOf } from '../../../../node/protocols/sip/body.ts';
 import type { SipRequest } from '../../../../node/protocols/sip/codec/message.ts';
 import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
-import { clockOf } from '../../../support/media/call-harness.ts';
+import { negotiateSessionTimer } from '../../../../node/protocols/sip/session-timer.ts';
+import type { SipRegisterInit, SipRegistrationEvent } from '../../../../node/protocols/sip/types.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
+import { clockOf } from '../../../support/media/call-harness.ts';
 
 function requestWith(headers: Readonly<Record<string, string>>, body = ''): SipRequest {
   const lines = {

@@ -1,8 +1,8 @@
 // Tests real-world SIPp files: how the rows of an injection file are partitioned, and what an XML scenario requires.
 
 import { describe, expect, it } from 'vitest';
-import { fieldCountOf, type InjectionFile, readInjection, renderInjectionPartition } from '../../../../node/endpoints/sipp/injection.ts';
 import { normalizeSippXml, sippRequirementsOf } from '../../../../node/base/programs/sipp-scenario.ts';
+import { fieldCountOf, type InjectionFile, readInjection, renderInjectionPartition } from '../../../../node/endpoints/sipp/injection.ts';
 
 function injectionIn(text: string): InjectionFile {
   const read = readInjection(Buffer.from(text));

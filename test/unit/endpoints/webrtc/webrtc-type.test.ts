@@ -2,14 +2,14 @@
 // speaking turns.
 
 import { expect, it } from 'vitest';
-import { createRng } from '../../../../node/base/rng.ts';
 import type { EndpointType } from '../../../../node/api/endpoint.ts';
+import { createRng } from '../../../../node/base/rng.ts';
+import { renderProblems } from '../../../../node/base/yaml/problems.ts';
 import { iceServersIn } from '../../../../node/endpoints/webrtc/http-fields.ts';
 import { endpointType } from '../../../../node/endpoints/webrtc/index.ts';
 import { RoomRoster } from '../../../../node/endpoints/webrtc/roster.ts';
 import { isTurnOf } from '../../../../node/endpoints/webrtc/speaker-turns.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
-import { renderProblems } from '../../../../node/base/yaml/problems.ts';
 import { quickScenario } from '../../../../node/scenario/quick.ts';
 
 const read = (text: string) => parseScenario(text, 'a.yaml', { endpointTypes: [endpointType as EndpointType<unknown>] });

@@ -3,11 +3,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
+import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
 import { wrapFaultReport } from '../../../../node/core/messages.ts';
 import { permitCommandOf } from '../../../../node/faults/scheduler/fault-state.ts';
 import { canSwarmSurvive, peerContextOf } from '../../../../node/faults/scheduler/host-selection.ts';
 import { bandsOf } from '../../../../node/results/aggregate/notes.ts';
-import { bodyShapes } from '../../../../node/core/codec/entry-validators.ts';
 import {
   createFaultSchedulerHarness,
   type FaultSchedulerHarnessInit,

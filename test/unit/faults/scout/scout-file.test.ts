@@ -8,13 +8,13 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { inspectHost } from '../../../../node/app/faults/host-faults.ts';
 import type { FaultScope } from '../../../../node/faults/fault.ts';
+import { cgroupIn } from '../../../../node/faults/scout/cgroups.ts';
+import { policyViolationOf } from '../../../../node/faults/scout/fault-policy.ts';
+import { realFolderOf, targetProcessesOf } from '../../../../node/faults/scout/fault-targets.ts';
+import { findProcesses } from '../../../../node/faults/scout/processes.ts';
+import { MONITOR_ONLY, parseScoutFile, readScoutFile } from '../../../../node/faults/scout/scout-file.ts';
 import { faultType as pause } from '../../../../node/faults/types/pause.ts';
 import { throttlesOf } from '../../../../node/faults/types/slow-disk.ts';
-import { MONITOR_ONLY, parseScoutFile, readScoutFile } from '../../../../node/faults/scout/scout-file.ts';
-import { policyViolationOf } from '../../../../node/faults/scout/fault-policy.ts';
-import { cgroupIn } from '../../../../node/faults/scout/cgroups.ts';
-import { findProcesses } from '../../../../node/faults/scout/processes.ts';
-import { realFolderOf, targetProcessesOf } from '../../../../node/faults/scout/fault-targets.ts';
 import { faultOf, PEER_CONTEXT, scoutFileOf } from '../../../support/faults/fault-harness.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-scout-file-'));

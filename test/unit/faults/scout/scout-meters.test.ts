@@ -3,16 +3,16 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../node/faults/scout/meters/exposition.ts';
+import { counterIncrease } from '../../../../node/faults/scout/meters/meter.ts';
+import { openHostMeters } from '../../../../node/faults/scout/meters/meters.ts';
+import { processIn } from '../../../../node/faults/scout/meters/proc-text.ts';
+import { MONITOR_ONLY } from '../../../../node/faults/scout/scout-file.ts';
 import { addHostWindow, HOST_DECLARATIONS } from '../../../../node/stats/metrics/host-families.ts';
 import { HOST_METRICS } from '../../../../node/stats/metrics/host-metrics.ts';
 import { createFamilies } from '../../../../node/stats/metrics/metric-families.ts';
 import type { Series } from '../../../../node/stats/stats-types.ts';
 import { parseExpression } from '../../../../node/stats/threshold-syntax.ts';
-import { MONITOR_ONLY } from '../../../../node/faults/scout/scout-file.ts';
-import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../node/faults/scout/meters/exposition.ts';
-import { counterIncrease } from '../../../../node/faults/scout/meters/meter.ts';
-import { openHostMeters } from '../../../../node/faults/scout/meters/meters.ts';
-import { processIn } from '../../../../node/faults/scout/meters/proc-text.ts';
 import { metricRows } from '../../../support/docs/docs.ts';
 import { metricValuesOf } from '../../../support/faults/host-metric-values.ts';
 

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import type { HostProbe } from '../../../../node/faults/fault.ts';
 import { findProcesses, isInUnit } from '../../../../node/faults/scout/processes.ts';
-import { undoAll } from '../../../../node/faults/scout/undo.ts';
 import { unitStopBlocker } from '../../../../node/faults/scout/systemd-units.ts';
+import { undoAll } from '../../../../node/faults/scout/undo.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-units-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { faultType } from '../../../../node/faults/types/disk-full.ts';
 import type { HostFaultContext } from '../../../../node/faults/fault.ts';
 import { isCheckMet, performAction, shellCommandsOf } from '../../../../node/faults/scout/actions.ts';
 import type { HostRuntime } from '../../../../node/faults/scout/host-runtime.ts';
+import { faultType } from '../../../../node/faults/types/disk-full.ts';
 import { scoutFileOf } from '../../../support/faults/fault-harness.ts';
 
 const ALL_BYTES = Number.MAX_SAFE_INTEGER;

@@ -1,11 +1,11 @@
 // Tests a participant's registration in node/protocols/calls with a mock binding.
 
 import { expect, it, vi } from 'vitest';
+import type { EndpointContext } from '../../../../node/api/endpoint.ts';
 import type { Clock } from '../../../../node/base/clock.ts';
 import { createRng } from '../../../../node/base/rng.ts';
 import { createCallSeries, createRequestSeries } from '../../../../node/protocols/calls/metrics.ts';
 import { RegistrationManager } from '../../../../node/protocols/calls/registration-manager.ts';
-import type { EndpointContext } from '../../../../node/api/endpoint.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 
 const ANSWER = { atMs: 5, responseMs: 5 };

@@ -3,11 +3,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { formatsOf } from '../../../../node/protocols/h323/control/formats.ts';
-import { writeAddress } from '../../../../node/protocols/h323/control/proposal.ts';
 import type { CommandMessage, ControlMessage, RequestMessage } from '../../../../node/protocols/h323/codec/h245.ts';
 import type { AudioCapability, Capability } from '../../../../node/protocols/h323/codec/h245-capabilities.ts';
 import { genericParameter, genericParameterValue } from '../../../../node/protocols/h323/codec/h245-common.ts';
+import { formatsOf } from '../../../../node/protocols/h323/control/formats.ts';
+import { writeAddress } from '../../../../node/protocols/h323/control/proposal.ts';
 import { deliver, H245Side, type H245SideInit, namesOf, TIMEOUT_MS } from '../../../support/h323/h245-side.ts';
 
 const SEEDS = 40;

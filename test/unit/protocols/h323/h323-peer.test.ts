@@ -4,12 +4,19 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { fromTransport, hexOf } from '../../../../node/protocols/h323/addresses.ts';
-import type { H323Address, H323CallEvent, H323IncomingCall, H323TerminalInit, TcpStream, TcpStreamReader } from '../../../../node/protocols/h323/types.ts';
 import { H323UserInformation } from '../../../../node/protocols/h323/codec/h225.ts';
 import { MultimediaSystemControlMessage, OpenLogicalChannel } from '../../../../node/protocols/h323/codec/h245.ts';
+import { decodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
 import { decodeQ931 } from '../../../../node/protocols/h323/codec/q931.ts';
 import { RasMessage } from '../../../../node/protocols/h323/codec/ras.ts';
-import { decodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
+import type {
+  H323Address,
+  H323CallEvent,
+  H323IncomingCall,
+  H323TerminalInit,
+  TcpStream,
+  TcpStreamReader,
+} from '../../../../node/protocols/h323/types.ts';
 import { createTpktReader, frameTpkt, PEER_MESSAGES } from '../../../support/h323/h323-peer.ts';
 import { MemoryTcp } from '../../../support/h323/h323-tcp.ts';
 import {

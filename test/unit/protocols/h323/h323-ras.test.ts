@@ -7,14 +7,14 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { endpointTypeOf, toTransport } from '../../../../node/protocols/h323/addresses.ts';
-import { readSignal } from '../../../../node/protocols/h323/signal.ts';
 import { H323UserInformation } from '../../../../node/protocols/h323/codec/h225.ts';
 import { H225_PROTOCOL as protocolIdentifier } from '../../../../node/protocols/h323/codec/h225-common.ts';
 import { H235Signer } from '../../../../node/protocols/h323/codec/h235-auth.ts';
+import { encodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
 import { encodeQ931, Q931_TYPE } from '../../../../node/protocols/h323/codec/q931.ts';
 import type { RasBody } from '../../../../node/protocols/h323/codec/ras.ts';
 import { encodeTpkt } from '../../../../node/protocols/h323/codec/tpkt.ts';
-import { encodePer } from '../../../../node/protocols/h323/codec/per/codec.ts';
+import { readSignal } from '../../../../node/protocols/h323/signal.ts';
 import { DISALLOWED_PORT, guid, HOST, RAS_PORT, RasHarness } from '../../../support/h323/ras-harness.ts';
 
 let lab: RasHarness;

@@ -3,14 +3,21 @@
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fromTransport, parseAlias, toTransport } from '../../../../node/protocols/h323/addresses.ts';
-import type { H323IncomingCall } from '../../../../node/protocols/h323/types.ts';
 import type { Facility, H323MessageBody } from '../../../../node/protocols/h323/codec/h225.ts';
 import { H225_PROTOCOL as protocolIdentifier } from '../../../../node/protocols/h323/codec/h225-common.ts';
 import { Q931_TYPE } from '../../../../node/protocols/h323/codec/q931.ts';
 import { TRANSFER } from '../../../../node/protocols/h323/codec/q931-elements.ts';
 import { encodeRas } from '../../../../node/protocols/h323/codec/ras-messages.ts';
+import type { H323IncomingCall } from '../../../../node/protocols/h323/types.ts';
 import { startGatekeeper } from '../../../../node/target/h323/gatekeeper/gatekeeper.ts';
-import { CALLEE, CALLER, DISALLOWED_ADDRESS, H323StackHarness, mediaAt, type ObservedCall } from '../../../support/h323/h323-stack-harness.ts';
+import {
+  CALLEE,
+  CALLER,
+  DISALLOWED_ADDRESS,
+  H323StackHarness,
+  mediaAt,
+  type ObservedCall,
+} from '../../../support/h323/h323-stack-harness.ts';
 import { HOST, RAS_PORT, RasHarness } from '../../../support/h323/ras-harness.ts';
 
 let lab: H323StackHarness;

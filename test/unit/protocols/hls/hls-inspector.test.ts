@@ -2,9 +2,9 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { mediaTimes, parseTimescales } from '../../../../node/protocols/hls/codec/media-times.ts';
 import { SegmentVerifier } from '../../../../node/protocols/hls/segment-verifier.ts';
 import type { HlsFragment } from '../../../../node/protocols/hls/timeline.ts';
-import { mediaTimes, parseTimescales } from '../../../../node/protocols/hls/codec/media-times.ts';
 
 /** Returns a 188-byte TS packet that starts a video frame with the given timestamp. */
 function frame(seconds: number): Buffer {

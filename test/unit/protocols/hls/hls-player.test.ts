@@ -2,10 +2,15 @@
 // with common server failures.
 
 import { describe, expect, it } from 'vitest';
-import { HlsPlayer, type PlayerConfig } from '../../../../node/protocols/hls/player.ts';
 import { parsePlaylist } from '../../../../node/protocols/hls/parse-playlist.ts';
-import { SimulatedHlsStream, type SimulatedStreamInit, type SimulatedStreamLink, simulatedStreamUrl } from '../../../support/web/hls-simulated-stream.ts';
+import { HlsPlayer, type PlayerConfig } from '../../../../node/protocols/hls/player.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import {
+  SimulatedHlsStream,
+  type SimulatedStreamInit,
+  type SimulatedStreamLink,
+  simulatedStreamUrl,
+} from '../../../support/web/hls-simulated-stream.ts';
 
 const LIVE: SimulatedStreamInit = {
   segmentS: 2,

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { isCacheHit } from '../../../../node/protocols/hls/metrics.ts';
-import type { MediaPlaylist, MultivariantPlaylist } from '../../../../node/protocols/hls/playlist-types.ts';
 import { parsePlaylist } from '../../../../node/protocols/hls/parse-playlist.ts';
+import type { MediaPlaylist, MultivariantPlaylist } from '../../../../node/protocols/hls/playlist-types.ts';
 import { RenditionTimeline } from '../../../../node/protocols/hls/timeline.ts';
 import { playlist } from '../../../support/web/hls-origin.ts';
 

@@ -3,13 +3,13 @@
 
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { bodyText } from '../../../../node/protocols/http/response-body.ts';
+import { compileJsonTemplate, compileTemplate } from '../../../../node/plan/template.ts';
+import { filters, urlEscape } from '../../../../node/plan/template-filters.ts';
 import { createCookieJar, withCookies } from '../../../../node/protocols/http/cookies.ts';
 import { redirectedRequest } from '../../../../node/protocols/http/redirect.ts';
+import { bodyText } from '../../../../node/protocols/http/response-body.ts';
 import type { HttpResponse, SplitUrl } from '../../../../node/protocols/http/types.ts';
 import { splitUrl, withUrlCredentials } from '../../../../node/protocols/http/url.ts';
-import { filters, urlEscape } from '../../../../node/plan/template-filters.ts';
-import { compileJsonTemplate, compileTemplate } from '../../../../node/plan/template.ts';
 
 it.each([
   ['http://h/s?q=${x}&page=2', 'R&D #1', 'http://h/s?q=R%26D%20%231&page=2'],

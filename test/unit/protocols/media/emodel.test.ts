@@ -3,7 +3,15 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { delayImpairment, lossImpairment, mosOf, mosOfRFactor, playoutOf, type QualityInput, rFactorOf } from '../../../../node/protocols/media/emodel.ts';
+import {
+  delayImpairment,
+  lossImpairment,
+  mosOf,
+  mosOfRFactor,
+  playoutOf,
+  type QualityInput,
+  rFactorOf,
+} from '../../../../node/protocols/media/emodel.ts';
 
 const undisturbed: QualityInput = { codec: 'PCMU', lossRatio: 0, oneWayDelayMs: 0, jitterMs: 0 };
 

@@ -2,14 +2,14 @@
 // measures behind an impaired link.
 
 import { describe, expect, it } from 'vitest';
+import { ImpairedDirection } from '../../../../node/api/impaired-direction.ts';
+import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
+import { endpointRanker } from '../../../../node/plan/client-fault.ts';
+import { impairmentMixSchema } from '../../../../node/plan/impairment.ts';
 import { DelayLine } from '../../../../node/protocols/media/delay-line.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
-import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
-import { ImpairedDirection } from '../../../../node/api/impaired-direction.ts';
 import { ImpairedPath } from '../../../../node/protocols/media/impaired-path.ts';
 import type { PacketNetwork } from '../../../../node/protocols/media/packet-batch.ts';
-import { impairmentMixSchema } from '../../../../node/plan/impairment.ts';
-import { endpointRanker } from '../../../../node/plan/client-fault.ts';
 import { tone } from '../../../support/media/media-harness.ts';
 import { createRecordingSeries } from '../../../support/media/media-series.ts';
 import { createManualNetwork } from '../../../support/swarm/manual-network.ts';

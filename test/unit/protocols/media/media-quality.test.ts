@@ -1,12 +1,12 @@
 // Tests how the quality meter scores intervals without packets: an outage gets the lowest MOS, and a pause gets none.
 
 import { expect, it } from 'vitest';
+import { writeRtcp } from '../../../../node/protocols/media/codec/rtcp.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
 import { createMediaSeries } from '../../../../node/protocols/media/metrics.ts';
 import { type IntervalInputs, QualityMeter } from '../../../../node/protocols/media/quality.ts';
 import type { ReceiveTable } from '../../../../node/protocols/media/receive-stats.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
-import { writeRtcp } from '../../../../node/protocols/media/codec/rtcp.ts';
 import { createRecordingSeries } from '../../../support/media/media-series.ts';
 import { createManualNetwork } from '../../../support/swarm/manual-network.ts';
 

@@ -2,10 +2,10 @@
 // (packet-script.ts), and files convert to the expected packets.
 
 import { describe, expect, it } from 'vitest';
+import { decodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
 import { type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { patternScript, profileScript, RTP_PROFILES, videoScript } from '../../../../node/protocols/media/sources.ts';
 import { pcapScript, wavScript } from '../../../../node/protocols/media/sources-files.ts';
-import { decodeG711 } from '../../../../node/protocols/media/codec/g711.ts';
 
 const videos = (['H264', 'VP8'] as const).flatMap((codec) =>
   [64_000, 150_000, 1_500_000].flatMap((bitsPerSecond) =>

@@ -7,7 +7,21 @@ import { describe, expect, it } from 'vitest';
 import { readPcap } from '../../../../node/protocols/media/codec/pcap.ts';
 import { type RtpStreamFilter, readRtpStream } from '../../../../node/protocols/media/codec/pcap-rtp.ts';
 import { datagramOf } from '../../../../node/protocols/media/codec/pcap-udp.ts';
-import { buildPcap, buildPcapng, call, concat, ethernet, type Frame, hex, ipv4, ipv6, rtp, u16, u32, udp } from '../../../support/media/captures.ts';
+import {
+  buildPcap,
+  buildPcapng,
+  call,
+  concat,
+  ethernet,
+  type Frame,
+  hex,
+  ipv4,
+  ipv6,
+  rtp,
+  u16,
+  u32,
+  udp,
+} from '../../../support/media/captures.ts';
 
 function stream(bytes: Uint8Array, choice?: RtpStreamFilter) {
   const result = readRtpStream(bytes, choice);

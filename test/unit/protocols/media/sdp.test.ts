@@ -1,7 +1,13 @@
 // Table tests for parsing and rejecting session descriptions, and the exact text that is written.
 
 import { describe, expect, it } from 'vitest';
-import { type MediaDescription, parseSdp, SDP_CHARACTERS_MAX, type SessionDescription, writeSdp } from '../../../../node/protocols/media/sdp/sdp.ts';
+import {
+  type MediaDescription,
+  parseSdp,
+  SDP_CHARACTERS_MAX,
+  type SessionDescription,
+  writeSdp,
+} from '../../../../node/protocols/media/sdp/sdp.ts';
 
 const head = ['v=0', 'o=alice 2890844526 2890844527 IN IP4 host.example.com', 's=-', 'c=IN IP4 192.0.2.1', 't=0 0'];
 const text = (...lines: readonly string[]): string => `${[...head, ...lines].join('\r\n')}\r\n`;

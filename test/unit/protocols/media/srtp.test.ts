@@ -4,7 +4,13 @@
 import { createCipheriv, createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { REPLAY_WINDOW, SRTP_MALFORMED, SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SSRC_COUNT_MAX } from '../../../../node/protocols/media/codec/srtp.ts';
+import {
+  REPLAY_WINDOW,
+  SRTP_MALFORMED,
+  SRTP_NOT_AUTHENTIC,
+  SRTP_REPLAYED,
+  SSRC_COUNT_MAX,
+} from '../../../../node/protocols/media/codec/srtp.ts';
 import { createAuthenticator } from '../../../../node/protocols/media/codec/srtp-auth.ts';
 import { type CipherFactory, createKeystream, deriveKeys, portableCipher } from '../../../../node/protocols/media/codec/srtp-cipher.ts';
 import { ciphers, createSrtpReceiver, createSrtpSender, keyAndSalt } from '../../../support/webrtc/srtp-helpers.ts';

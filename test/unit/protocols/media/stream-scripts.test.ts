@@ -5,7 +5,13 @@ import { describe, expect, it } from 'vitest';
 import { ok } from '../../../../node/base/errors.ts';
 import { scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { audioSchema, type StreamOptions, videoSchema } from '../../../../node/protocols/media/stream-options.ts';
-import { checkStreamFiles, codecsOf, createScriptSelector, scriptsOf, streamPacketsPerSecond } from '../../../../node/protocols/media/stream-scripts.ts';
+import {
+  checkStreamFiles,
+  codecsOf,
+  createScriptSelector,
+  scriptsOf,
+  streamPacketsPerSecond,
+} from '../../../../node/protocols/media/stream-scripts.ts';
 
 type Written = Exclude<StreamOptions, false>;
 const audio = (options: object): Written => audioSchema.parse(options) as Written;

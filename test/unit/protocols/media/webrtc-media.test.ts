@@ -2,11 +2,11 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
-import type { PublishProfile, VideoProfile } from '../../../../node/protocols/webrtc/types.ts';
 import { writePli, writeRemb } from '../../../../node/protocols/media/codec/rtcp-feedback.ts';
 import { rtpPayloadStart } from '../../../../node/protocols/media/codec/rtp.ts';
 import { extensionAt, extensionText } from '../../../../node/protocols/media/codec/rtp-extensions.ts';
+import { PUBLISH_PROFILES } from '../../../../node/protocols/webrtc/profiles.ts';
+import type { PublishProfile, VideoProfile } from '../../../../node/protocols/webrtc/types.ts';
 import { createSimulatedLink } from '../../../support/webrtc/webrtc-simulated-link.ts';
 
 const LOST = Number.POSITIVE_INFINITY;

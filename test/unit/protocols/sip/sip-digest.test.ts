@@ -1,7 +1,13 @@
 // Tests digest authentication against the examples of the RFCs, between our client and server, and with malformed input.
 
 import { describe, expect, it } from 'vitest';
-import { authenticationInfo, createDigestClient, isAuthorized, passwordHash, strongestChallenge } from '../../../../node/protocols/sip/codec/digest.ts';
+import {
+  authenticationInfo,
+  createDigestClient,
+  isAuthorized,
+  passwordHash,
+  strongestChallenge,
+} from '../../../../node/protocols/sip/codec/digest.ts';
 import {
   type DigestAlgorithm,
   type DigestChallenge,

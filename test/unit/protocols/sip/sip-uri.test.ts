@@ -2,12 +2,20 @@
 // that they determine.
 
 import { describe, expect, it } from 'vitest';
-import { createDestinationResolver } from '../../../../node/protocols/sip/transport/destinations.ts';
 import { formatAddress, parseAddress } from '../../../../node/protocols/sip/codec/address.ts';
 import { parseSip } from '../../../../node/protocols/sip/codec/parse.ts';
 import { routedTarget, routeSetOf } from '../../../../node/protocols/sip/codec/route.ts';
-import { escapedUser, formatUri, parseUri, type SipUri, toUserPart, type Uri, unescaped } from '../../../../node/protocols/sip/codec/uri.ts';
+import {
+  escapedUser,
+  formatUri,
+  parseUri,
+  type SipUri,
+  toUserPart,
+  type Uri,
+  unescaped,
+} from '../../../../node/protocols/sip/codec/uri.ts';
 import { isSameUri } from '../../../../node/protocols/sip/codec/uri-compare.ts';
+import { createDestinationResolver } from '../../../../node/protocols/sip/transport/destinations.ts';
 import { inviteOk, sipBytes } from '../../../support/sip/sip-samples.ts';
 
 function uriOf(text: string): Uri {

@@ -4,11 +4,11 @@
 import { expect, it } from 'vitest';
 import { optionsSchema } from '../../../../node/endpoints/websocket/options.ts';
 import { loadConnectionSettings } from '../../../../node/protocols/http/transport/connection-settings.ts';
-import type { Recorder } from '../../../../node/stats/stats-types.ts';
 import type { WebSocketConnector, WebSocketListener } from '../../../../node/protocols/websocket/connection.ts';
-import type { WebSocketSessionContext } from '../../../../node/protocols/websocket/session.ts';
 import { ReconnectingSocket } from '../../../../node/protocols/websocket/reconnecting-socket.ts';
+import type { WebSocketSessionContext } from '../../../../node/protocols/websocket/session.ts';
 import { createSocketGroup } from '../../../../node/protocols/websocket/socket-group.ts';
+import type { Recorder } from '../../../../node/stats/stats-types.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 /** The server side of a mock connection. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { LOST_PART } from '../../../../node/results/schemas/lost-parts.ts';
 import { type GeneratorIncident, incidentEvents, recordIncidents } from '../../../../node/results/aggregate/incidents.ts';
+import { LOST_PART } from '../../../../node/results/schemas/lost-parts.ts';
 import type { GeneratorHealth, Window } from '../../../../node/stats/stats-types.ts';
 
 const HEALTH: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };

@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { labelSelectors } from '../../../../node/results/aggregate/locations.ts';
 import { evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
-import { parsed, problemLines } from '../../../support/scenarios.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
+import { parsed, problemLines } from '../../../support/scenarios.ts';
 
 const scenario = (thresholds: string, more = ''): string => `name: regions
 targets: { api: 'http://127.0.0.1:8080' }

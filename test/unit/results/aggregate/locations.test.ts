@@ -4,9 +4,9 @@
 import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { type LocationRules, locationMetrics } from '../../../../node/results/aggregate/locations.ts';
-import type { Tags } from '../../../../node/stats/stats-types.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
 import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import type { Tags } from '../../../../node/stats/stats-types.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 

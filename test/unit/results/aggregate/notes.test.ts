@@ -2,12 +2,12 @@
 // event log.
 
 import { describe, expect, it } from 'vitest';
+import { createEventLog } from '../../../../node/console/server/event-log.ts';
 import type { NodeReportEvent } from '../../../../node/core/events.ts';
-import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../../../node/results/summary/breaches.ts';
 import { bandsOf, type Note, type NoteKind } from '../../../../node/results/aggregate/notes.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { createBreaches, noteBreaches, noteMetAfterTakeover, noteMetAtEnd } from '../../../../node/results/summary/breaches.ts';
 import { type EventNote, noteOf } from '../../../../node/runtime/event-notes.ts';
-import { createEventLog } from '../../../../node/console/server/event-log.ts';
 
 const all = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);
 

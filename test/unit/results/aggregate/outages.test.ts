@@ -3,8 +3,8 @@
 import { expect, it } from 'vitest';
 import { httpMetrics } from '../../../../node/endpoints/http/metrics.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import { outagesOf } from '../../../../node/results/aggregate/outages.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { SeriesData, Window } from '../../../../node/stats/stats-types.ts';
 
 const T0_MS = 1_000_400;

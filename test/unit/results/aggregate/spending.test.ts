@@ -13,9 +13,9 @@ import {
   spendingSeries,
   withProjectedCost,
 } from '../../../../node/results/aggregate/spending.ts';
-import type { Window } from '../../../../node/stats/stats-types.ts';
-import { createSpendMeter } from '../../../../node/runtime/telemetry/spend-meter.ts';
 import { spendingText } from '../../../../node/results/render/terminal/live/dashboard.ts';
+import { createSpendMeter } from '../../../../node/runtime/telemetry/spend-meter.ts';
+import type { Window } from '../../../../node/stats/stats-types.ts';
 
 const HOUR_MS = 3_600_000;
 const price: MachinePrice = { usdPerHour: 3.6, usdPerGB: 0.1, paidSinceWallMs: 1000 };

@@ -1,9 +1,9 @@
 // Tests media quality over time when streams are scored in different seconds.
 
 import { expect, it } from 'vitest';
+import { addToTimeline, createTimeline } from '../../../../node/results/aggregate/timeline.ts';
 import { qualityOf } from '../../../../node/results/analysis/quality.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
-import { addToTimeline, createTimeline } from '../../../../node/results/aggregate/timeline.ts';
 
 it('stays level when a good and a poor stream are scored in different seconds, and has a gap where none was scored', () => {
   const timeline = createTimeline({ pointsMax: 100 });

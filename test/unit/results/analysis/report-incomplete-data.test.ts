@@ -5,14 +5,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { rebuildReport } from '../../../../node/app/report/rebuild-report.ts';
+import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
 import { analyzeRun } from '../../../../node/results/analysis/analyze.ts';
 import { watchRequests } from '../../../../node/results/analysis/change-requests.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
-import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
-import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { RUN_FILES, windowRecord } from '../../../../node/runtime/run-folder.ts';
-import { sampleFacts } from '../../../support/results/sample-run.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
+import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { scratchFolder } from '../../../support/results/metric-source-harness.ts';
+import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 const SECONDS = 24;

@@ -5,8 +5,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseStoreAddress, pathToKey, validateKey } from '../../../../node/results/artifacts/address.ts';
 import { formatLedgerLine, isSegment, type LedgerLine, readLedger, type SealedSegment } from '../../../../node/results/artifacts/ledger.ts';
-import { buildManifest, type NodeFileList, nodePrefix, type StoredArtifact, serializeManifest } from '../../../../node/results/artifacts/manifest.ts';
-import { consumeBytes, createBitRateBucket } from '../../../../node/results/artifacts/token-bucket.ts';
+import {
+  buildManifest,
+  type NodeFileList,
+  nodePrefix,
+  type StoredArtifact,
+  serializeManifest,
+} from '../../../../node/results/artifacts/manifest.ts';
 import {
   PARTS_MAX,
   parseUploadState,
@@ -17,6 +22,7 @@ import {
   uploadStateMismatch,
 } from '../../../../node/results/artifacts/resume.ts';
 import { bytesDue, isArtifactFile, isRotatedFile, segmentKey, uploadBackoffMs } from '../../../../node/results/artifacts/rotation.ts';
+import { consumeBytes, createBitRateBucket } from '../../../../node/results/artifacts/token-bucket.ts';
 
 describe('addresses and keys', () => {
   it.each([

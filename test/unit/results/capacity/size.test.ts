@@ -3,17 +3,17 @@
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
-import { callMetrics } from '../../../../node/protocols/calls/metrics.ts';
 import { visitMetrics } from '../../../../node/endpoints/webrtc/metrics.ts';
-import { sum } from '../../../../node/stats/numbers.ts';
-import { sizePage } from '../../../../node/results/render/html/size-page.ts';
+import { callMetrics } from '../../../../node/protocols/calls/metrics.ts';
+import { advanceCpuProfiling, type CpuProfilingPorts, startCpuProfiling } from '../../../../node/results/capacity/cpu-profiling.ts';
+import { formatSizing } from '../../../../node/results/capacity/format.ts';
 import { generatorCores, searchResultsOf, sizingExitOf } from '../../../../node/results/capacity/results.ts';
 import { advanceSearch, createSearchState } from '../../../../node/results/capacity/search.ts';
 import { evaluateInterval } from '../../../../node/results/capacity/seconds.ts';
 import type { CpuSplit, EvaluatedThreshold, SearchPorts, Sizing, SwarmSecond } from '../../../../node/results/capacity/types.ts';
 import { fitUsl } from '../../../../node/results/capacity/usl.ts';
-import { advanceCpuProfiling, type CpuProfilingPorts, startCpuProfiling } from '../../../../node/results/capacity/cpu-profiling.ts';
-import { formatSizing } from '../../../../node/results/capacity/format.ts';
+import { sizePage } from '../../../../node/results/render/html/size-page.ts';
+import { sum } from '../../../../node/stats/numbers.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 type Twist = (load: number, atS: number) => Partial<SwarmSecond>;

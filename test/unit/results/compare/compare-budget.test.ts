@@ -5,11 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { keyedRng } from '../../../../node/base/rng.ts';
 import { parseBudget, parseBudgets } from '../../../../node/results/compare/budget.ts';
 import { type BudgetsInit, evaluateBudgets } from '../../../../node/results/compare/evaluate.ts';
-import { createHistogram, recordInHistogram, UNITS_PER_VALUE, valueAtPercentile } from '../../../../node/stats/histogram.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
-import type { RequestSummary, Summary, Verdict } from '../../../../node/results/schemas/summary-types.ts';
-import { requestPairs } from '../../../../node/results/render/view/run-pairs.ts';
 import { renderComparison } from '../../../../node/results/render/terminal/comparison.ts';
+import { requestPairs } from '../../../../node/results/render/view/run-pairs.ts';
+import type { RequestSummary, Summary, Verdict } from '../../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import { createHistogram, recordInHistogram, UNITS_PER_VALUE, valueAtPercentile } from '../../../../node/stats/histogram.ts';
 import { SAMPLE_TYPES, sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());

@@ -4,15 +4,15 @@
 import { expect, it } from 'vitest';
 import { baselineText, parseRun } from '../../../../node/app/history/compared-run.ts';
 import { parseBudget } from '../../../../node/results/compare/budget.ts';
-import { confidenceIntervalOf, confidenceOf } from '../../../../node/results/compare/interval.ts';
 import { evaluateBudgets } from '../../../../node/results/compare/evaluate.ts';
+import { confidenceIntervalOf, confidenceOf } from '../../../../node/results/compare/interval.ts';
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import { type ComparedRun, compareRuns, gateIntervals } from '../../../../node/results/compare/runs.ts';
-import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
-import { comparePage } from '../../../../node/results/render/html/compare-page.ts';
-import type { Series } from '../../../../node/stats/stats-types.ts';
 import { criticalT } from '../../../../node/results/compare/student.ts';
+import { comparePage } from '../../../../node/results/render/html/compare-page.ts';
 import { isDifferent } from '../../../../node/results/render/view/differences.ts';
+import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
+import type { Series } from '../../../../node/stats/stats-types.ts';
 import { coverageOf } from '../../../../tools/bench/results/regression-power/coverage.ts';
 import { HEALTH, syntheticRun, TYPES } from '../../../../tools/bench/results/regression-power/synthetic-run.ts';
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { secretValuesOf } from '../../../../node/base/secrets.ts';
 import { evaluateRuns } from '../../../../node/app/history/gate.ts';
+import { secretValuesOf } from '../../../../node/base/secrets.ts';
 import { createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { parseBudget } from '../../../../node/results/compare/budget.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
 import { runWithoutSecrets } from '../../../../node/results/compare/secrets.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 
 const empty = summarize(createAggregate({ isWinner: () => true }), sampleFacts({}));

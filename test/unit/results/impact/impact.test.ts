@@ -4,18 +4,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { CONNECTION_CUT } from '../../../../node/base/network-cause.ts';
 import { rebuildReport } from '../../../../node/app/report/rebuild-report.ts';
+import { CONNECTION_CUT } from '../../../../node/base/network-cause.ts';
 import type { Injection } from '../../../../node/core/fault-injection.ts';
+import { attributeOutage } from '../../../../node/results/impact/reasons.ts';
 import { junitText } from '../../../../node/results/outputs/junit.ts';
 import { markdownText } from '../../../../node/results/outputs/markdown.ts';
-import { attributeOutage } from '../../../../node/results/impact/reasons.ts';
+import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
 import { summarySchema } from '../../../../node/results/schemas/summary.ts';
 import type { Summary } from '../../../../node/results/schemas/summary-types.ts';
-import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
 import { createSessionCounters, type SessionCounters, type SessionState } from '../../../../node/runtime/worker/session-counters.ts';
-import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import { encodeWindow } from '../../../../node/stats/window-codec.ts';
 import {
   factsOf,
   injectionOf,

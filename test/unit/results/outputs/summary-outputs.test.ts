@@ -4,8 +4,8 @@ import { SaxesParser } from 'saxes';
 import { describe, expect, it } from 'vitest';
 import { junitText } from '../../../../node/results/outputs/junit.ts';
 import { markdownText } from '../../../../node/results/outputs/markdown.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
 import type { Summary, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const crossed: ThresholdResult = {

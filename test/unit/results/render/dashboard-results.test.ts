@@ -3,15 +3,15 @@
 import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
-import { qualityValues } from '../../../../node/results/summary/quality-metrics.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
-import type { DashboardView, MetricValues, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
-import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import { renderDashboard, renderPlain } from '../../../../node/results/render/terminal/live/dashboard.ts';
 import { createScoreboard } from '../../../../node/results/render/terminal/live/live.ts';
 import { extendHistory, NO_HISTORY } from '../../../../node/results/render/terminal/live/sparkline.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { displayWidth } from '../../../../node/results/render/terminal/text.ts';
+import type { DashboardView, MetricValues, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { qualityValues } from '../../../../node/results/summary/quality-metrics.ts';
+import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
 import { sampleDashboardFacts } from '../../../support/results/sample-run.ts';
 import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
 

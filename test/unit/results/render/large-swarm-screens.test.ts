@@ -1,13 +1,13 @@
 // Tests the terminal output for 1,000 nodes after the loss of a region. It must stay short and show the committee.
 
 import { expect, it } from 'vitest';
-import type { NodeSummary } from '../../../../node/results/schemas/summary-types.ts';
-import { type StatusNode, withSilenceWarning } from '../../../../node/runtime/control-handler.ts';
+import { statusNodeLines } from '../../../../node/app/control/status-nodes.ts';
 import { findNodes, roleText, sortNodes } from '../../../../node/console/page/src/report/node-rows.ts';
 import { renderDashboard, renderPlain } from '../../../../node/results/render/terminal/live/dashboard.ts';
-import { statusNodeLines } from '../../../../node/app/control/status-nodes.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import type { NodeSummary } from '../../../../node/results/schemas/summary-types.ts';
+import { type StatusNode, withSilenceWarning } from '../../../../node/runtime/control-handler.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 
 const style = createStyle(false);

@@ -4,12 +4,12 @@
 import { describe, expect, it } from 'vitest';
 import { scaleOf, timeAxis, unitAxis } from '../../../../node/results/render/html/axis.ts';
 import { chart } from '../../../../node/results/render/html/chart.ts';
-import { renderHtml } from '../../../../node/results/render/html/html.ts';
 import { table } from '../../../../node/results/render/html/components.ts';
-import { reportPage } from '../../../../node/results/render/html/report-page.ts';
+import { renderHtml } from '../../../../node/results/render/html/html.ts';
 import { reportContextOf } from '../../../../node/results/render/html/report-context.ts';
-import type { MetricValues } from '../../../../node/results/schemas/summary-types.ts';
+import { reportPage } from '../../../../node/results/render/html/report-page.ts';
 import { downsampleLine, LINE_BUCKETS } from '../../../../node/results/render/view/downsample.ts';
+import type { MetricValues } from '../../../../node/results/schemas/summary-types.ts';
 import { analysisOf } from '../../../support/console/page-analysis.ts';
 
 describe('the HTML report', () => {

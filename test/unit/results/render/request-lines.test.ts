@@ -1,10 +1,10 @@
 // Tests the terminal's table of requests, in a summary and in a comparison, and how long lists are truncated.
 
 import { describe, expect, it } from 'vitest';
-import { summarize } from '../../../../node/results/summary/summary.ts';
-import type { MetricSummary, RequestSummary, Summary } from '../../../../node/results/schemas/summary-types.ts';
 import { renderComparison } from '../../../../node/results/render/terminal/comparison.ts';
 import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
+import type { MetricSummary, RequestSummary, Summary } from '../../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleFacts } from '../../../support/results/sample-run.ts';
 
 const sample = summarize(sampleAggregate(), sampleFacts());

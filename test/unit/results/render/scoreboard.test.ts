@@ -1,8 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { sanitizeLine } from '../../../../node/base/sanitize-text.ts';
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
-import type { DashboardView } from '../../../../node/results/schemas/summary-types.ts';
 import { renderDashboard, renderPlain } from '../../../../node/results/render/terminal/live/dashboard.ts';
 import { actionsOf, createLoadControl } from '../../../../node/results/render/terminal/live/keys.ts';
 import { createScoreboard, scoreboardMode } from '../../../../node/results/render/terminal/live/live.ts';
@@ -10,6 +8,8 @@ import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
 import { loadSparkline } from '../../../../node/results/render/terminal/summary-load.ts';
 import { displayWidth, truncate, wrap } from '../../../../node/results/render/terminal/text.ts';
+import type { DashboardView } from '../../../../node/results/schemas/summary-types.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { sampleAggregate, sampleDashboardFacts, sampleFacts } from '../../../support/results/sample-run.ts';
 import { createTinyTerminal } from '../../../support/tiny-terminal.ts';
 

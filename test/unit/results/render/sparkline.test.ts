@@ -1,11 +1,11 @@
 // Tests the sparkline of the last minute: spikes are preserved, missing data is blank, and it fits its width.
 
 import { describe, expect, it } from 'vitest';
-import type { DashboardView } from '../../../../node/results/schemas/summary-types.ts';
 import { renderDashboard } from '../../../../node/results/render/terminal/live/dashboard.ts';
 import { extendHistory, NO_HISTORY, SPARK_COLUMNS, SPARK_S, sparkline } from '../../../../node/results/render/terminal/live/sparkline.ts';
 import { createStyle } from '../../../../node/results/render/terminal/style.ts';
 import { displayWidth } from '../../../../node/results/render/terminal/text.ts';
+import type { DashboardView } from '../../../../node/results/schemas/summary-types.ts';
 
 const view = (p95Ms: number | null): DashboardView => ({
   boardVersion: 1,

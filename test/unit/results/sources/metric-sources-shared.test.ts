@@ -3,9 +3,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { chooseSources, entriesOfFile, entryOfFlag } from '../../../../node/results/sources/shared/source-config.ts';
-import { mergeWithSaved, type PulledReading, SAVED_READINGS_FILE } from '../../../../node/results/sources/shared/saved-readings.ts';
 import { beginReading } from '../../../../node/results/sources/shared/reading-builder.ts';
+import { mergeWithSaved, type PulledReading, SAVED_READINGS_FILE } from '../../../../node/results/sources/shared/saved-readings.ts';
+import { chooseSources, entriesOfFile, entryOfFlag } from '../../../../node/results/sources/shared/source-config.ts';
 import { pulledSources, scratchFolder } from '../../../support/results/metric-source-harness.ts';
 
 it.each([

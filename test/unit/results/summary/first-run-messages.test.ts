@@ -4,8 +4,8 @@
 import { expect, it } from 'vitest';
 
 import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
-import { diagnoseError } from '../../../../node/results/summary/diagnosis.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { diagnoseError } from '../../../../node/results/summary/diagnosis.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { sampleAggregate, sampleDashboardFacts } from '../../../support/results/sample-run.ts';

@@ -2,18 +2,26 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { valueScale } from '../../../../node/console/page/src/charts/chart-spec.ts';
+import { throughputCharts } from '../../../../node/console/page/src/charts/throughput-chart.ts';
+import { ALL_GROUPS_KEY, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
-import { keyMetrics, liveKeyMetrics } from '../../../../node/results/summary/key-metrics.ts';
 import { REQUEST_SERIES } from '../../../../node/results/aggregate/request-series.ts';
-import type { DashboardView, MetricSummary, RequestSummary, Summary, TimelineMetric } from '../../../../node/results/schemas/summary-types.ts';
+import type {
+  DashboardView,
+  MetricSummary,
+  RequestSummary,
+  Summary,
+  TimelineMetric,
+} from '../../../../node/results/schemas/summary-types.ts';
+import { keyMetrics, liveKeyMetrics } from '../../../../node/results/summary/key-metrics.ts';
 import { targetAddresses, targetsText } from '../../../../node/results/summary/target-addresses.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
-import { valueScale } from '../../../../node/console/page/src/charts/chart-spec.ts';
-import { ALL_GROUPS_KEY, TimelineStore } from '../../../../node/console/page/src/state/history.ts';
-import { throughputCharts } from '../../../../node/console/page/src/charts/throughput-chart.ts';
 import { createDemoFeed } from '../../../support/console-demo/feed.ts';
 
-const { requests: _, ...stored }: Summary = JSON.parse(readFileSync(new URL('../../../golden/summary/summary.json', import.meta.url), 'utf8'));
+const { requests: _, ...stored }: Summary = JSON.parse(
+  readFileSync(new URL('../../../golden/summary/summary.json', import.meta.url), 'utf8'),
+);
 
 const endpointTypes = [...(await loadEndpointTypes()).values()];
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { BUILTIN_METRICS } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import type { MetricDeclaration, Series } from '../../../../node/stats/stats-types.ts';
-import { abortingThreshold, evaluateSettled, evaluateThresholds } from '../../../../node/results/summary/threshold-eval.ts';
 import { parseExpression, parseSelector, type Threshold } from '../../../../node/stats/threshold-syntax.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 

@@ -4,8 +4,8 @@
 import { describe, expect, it } from 'vitest';
 import { plannedFromCurve } from '../../../../node/plan/planned-load.ts';
 import { type Aggregate, addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { createHistogram, recordInHistogram, valueAtPercentile } from '../../../../node/stats/histogram.ts';
 import { HEAT_BOUNDS_MS, heatColumns, timelineReport } from '../../../../node/results/summary/timeline-report.ts';
+import { createHistogram, recordInHistogram, valueAtPercentile } from '../../../../node/stats/histogram.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 
 const METRIC = 'http_req_duration';

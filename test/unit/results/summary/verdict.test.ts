@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { EXIT, type ExitName } from '../../../../node/base/errors.ts';
 import type { EndReason } from '../../../../node/core/messages.ts';
-import { scaleCommandsText } from '../../../../node/results/summary/scale-command-text.ts';
 import type { ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
+import { scaleCommandsText } from '../../../../node/results/summary/scale-command-text.ts';
 import { computeVerdict, type GroupVerdictFacts, VERDICT_TABLE, type VerdictFacts } from '../../../../node/results/summary/verdict.ts';
 
 const group = (changes: Partial<GroupVerdictFacts> = {}): GroupVerdictFacts => ({

@@ -4,17 +4,17 @@
 import { expect, it } from 'vitest';
 import { createRng } from '../../../../node/base/rng.ts';
 import { visitMetrics } from '../../../../node/endpoints/webrtc/metrics.ts';
-import { rowsOf } from '../../../../node/results/outputs/rows.ts';
+import { createWorstPairs } from '../../../../node/protocols/webrtc/worst-pairs.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { addWindowToFamilies, createFamilies } from '../../../../node/stats/metrics/metric-families.ts';
-import { runNotesOf } from '../../../../node/results/summary/run-notes.ts';
+import { rowsOf } from '../../../../node/results/outputs/rows.ts';
+import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
 import { summarySchema as summaryShape } from '../../../../node/results/schemas/summary.ts';
+import { runNotesOf } from '../../../../node/results/summary/run-notes.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
+import { addWindowToFamilies, createFamilies } from '../../../../node/stats/metrics/metric-families.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { Series, Window } from '../../../../node/stats/stats-types.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
 import { decodeWindow, encodeWindow } from '../../../../node/stats/window-codec.ts';
-import { createWorstPairs } from '../../../../node/protocols/webrtc/worst-pairs.ts';
-import { renderSummary } from '../../../../node/results/render/terminal/summary.ts';
 import { sampleFacts } from '../../../support/results/sample-run.ts';
 import { makeWindow } from '../../../support/results/windows.ts';
 

@@ -1,15 +1,15 @@
 // Tests caller-side faults from a node's fault executor to the endpoints of a worker, with manual clocks.
 
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { FaultTask } from '../../../../node/core/fault-injection.ts';
 import type { ImpairedLink } from '../../../../node/api/impaired-link.ts';
+import type { FaultTask } from '../../../../node/core/fault-injection.ts';
 import type { Fault } from '../../../../node/plan/fault-types.ts';
 import { impairmentOf } from '../../../../node/plan/impairment.ts';
 import { createClientFaultExecutor } from '../../../../node/runtime/faults/client-fault-executor.ts';
 import { loadFaultTypes } from '../../../../node/runtime/registry/fault-registry.ts';
-import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 import { scenarioOf } from '../../../support/scenarios.ts';
+import { leaveOnAbort, startFakeWorker } from '../../../support/swarm/fake-worker.ts';
 
 await loadFaultTypes();
 

@@ -6,18 +6,18 @@ import { describe, expect, it } from 'vitest';
 import { getAtJsonPath, parseJsonPath } from '../../../../node/base/json-path.ts';
 import { networkCause } from '../../../../node/base/network-cause.ts';
 import { createRng } from '../../../../node/base/rng.ts';
-import { parseProgramLine } from '../../../../node/endpoints/exec/protocol.ts';
 import { createLineSplitter } from '../../../../node/endpoints/exec/line-splitter.ts';
+import { parseProgramLine } from '../../../../node/endpoints/exec/protocol.ts';
 import { optionsSchema } from '../../../../node/endpoints/http/options.ts';
-import { type CheckedResponse, compileCapture, compileCheck, lazyJson } from '../../../../node/protocols/http/checks.ts';
-import { resolveLocation, splitUrl } from '../../../../node/protocols/http/url.ts';
 import { checkSchema } from '../../../../node/plan/http-call-schema.ts';
 import { drawThinkMs, isStatusIn, statusesSchema, thinkSchema } from '../../../../node/plan/option-schemas.ts';
 import { compileJsonTemplate, compileTemplate, missingNames } from '../../../../node/plan/template.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
-import { endpointTypesOf } from '../../../../node/runtime/registry/endpoint-registry.ts';
+import { type CheckedResponse, compileCapture, compileCheck, lazyJson } from '../../../../node/protocols/http/checks.ts';
+import { resolveLocation, splitUrl } from '../../../../node/protocols/http/url.ts';
 import { GapDetector, MessageIdParser } from '../../../../node/protocols/websocket/gap-detector.ts';
+import { endpointTypesOf } from '../../../../node/runtime/registry/endpoint-registry.ts';
 import { createAdmission } from '../../../../node/runtime/worker/target-allowlist.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
 
 describe('templates', () => {
   it.each([
@@ -248,6 +248,6 @@ it('rejects a registry with invalid or duplicate types and lists all errors', ()
     module: { endpointType },
   }));
   expect(() => endpointTypesOf(modules)).toThrow(
-    /1\.ts.*already in 0\.ts[\s\S]*3\.ts.*summary[\s\S]*4\.ts.*must export[\s\S]*data_sent of two/,
+    /1\.ts.*already in 0\.ts[\s\S]*3\.ts.*summary[\s\S]*4\.ts.*must export[\s\S]*data_sent is a trend in ms for two/,
   );
 });

@@ -2,8 +2,8 @@
 
 import { expect, it } from 'vitest';
 import { makePlan } from '../../../../node/plan/plan.ts';
-import { sessionsLostOnPurpose } from '../../../../node/runtime/statistics/planned-losses.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
+import { sessionsLostOnPurpose } from '../../../../node/runtime/statistics/planned-losses.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 
 const text = `name: arrivals

@@ -1,10 +1,10 @@
 // Tests the messages that the window sender puts on the wire, with its spool and codec.
 
 import { expect, it } from 'vitest';
-import type { WindowFrame } from '../../../../node/core/messages.ts';
-import { DELIVERY_LIMITS, EMPTY_VIEW, type WindowsMessage } from '../../../../node/core/delivery/messages.ts';
-import { createWindowSender } from '../../../../node/runtime/statistics/window-sender.ts';
 import { decodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
+import { DELIVERY_LIMITS, EMPTY_VIEW, type WindowsMessage } from '../../../../node/core/delivery/messages.ts';
+import type { WindowFrame } from '../../../../node/core/messages.ts';
+import { createWindowSender } from '../../../../node/runtime/statistics/window-sender.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
 const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };

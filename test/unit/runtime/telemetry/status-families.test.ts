@@ -2,10 +2,10 @@
 // label value and must omit unknown values.
 
 import { describe, expect, it } from 'vitest';
-import type { MetricSnapshot } from '../../../../node/stats/metrics/metric-snapshot.ts';
+import { prometheusText } from '../../../../node/results/outputs/codec/prometheus-text.ts';
 import type { StatusView } from '../../../../node/runtime/control-handler.ts';
 import { statusFamilies } from '../../../../node/runtime/telemetry/status-families.ts';
-import { prometheusText } from '../../../../node/results/outputs/codec/prometheus-text.ts';
+import type { MetricSnapshot } from '../../../../node/stats/metrics/metric-snapshot.ts';
 import { readExposition } from '../../../support/results/exposition.ts';
 
 const HOSTILE = 'a"b\\c\nd{}';

@@ -3,10 +3,10 @@
 
 import { describe, expect, it } from 'vitest';
 import { LOST_PART } from '../../../../node/results/schemas/lost-parts.ts';
-import type { GeneratorHealth, GroupLoad, Window } from '../../../../node/stats/stats-types.ts';
-import { decodeWindow } from '../../../../node/stats/window-codec.ts';
 import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
 import { createWindowCloser } from '../../../../node/runtime/telemetry/window-closer.ts';
+import type { GeneratorHealth, GroupLoad, Window } from '../../../../node/stats/stats-types.ts';
+import { decodeWindow } from '../../../../node/stats/window-codec.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
 const HEALTH: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };

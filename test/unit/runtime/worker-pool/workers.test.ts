@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import type { Shard } from '../../../../node/plan/plan-types.ts';
 import type { WorkerHandlers } from '../../../../node/runtime/dependencies.ts';
 import type { EventDraft } from '../../../../node/runtime/node-loop.ts';
-import { createWorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
+import { createWorkerPool } from '../../../../node/runtime/worker-pool/worker-pool.ts';
 import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.ts';
 
 interface FakeWorker {

@@ -2,10 +2,10 @@
 // a coordinator does, so the benchmark sees what a report would show; CPU and memory come from the kernel. A span
 // starts and ends with a delta, so counts and CPU time match to within one message's latency.
 
-import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../../../node/stats/histogram.ts';
-import type { ErrorCount, Series } from '../../../../node/stats/stats-types.ts';
 import { taintReasonsOf } from '../../../../node/runtime/telemetry/health.ts';
 import type { FromWorker, WorkerHealth } from '../../../../node/runtime/worker/protocol.ts';
+import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../../../node/stats/histogram.ts';
+import type { ErrorCount, Series } from '../../../../node/stats/stats-types.ts';
 import { type BenchProcess, nextMessage } from './harness.ts';
 
 export type DeltaMessage = Extract<FromWorker, { type: 'delta' }>;

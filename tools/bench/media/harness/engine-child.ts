@@ -2,18 +2,18 @@
 // sends a worker-format delta over its IPC channel every second. It exits when the channel closes.
 
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
+import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
 import { createRng } from '../../../../node/base/rng.ts';
 import { createMediaEngine } from '../../../../node/protocols/media/engine/engine.ts';
 import type { MediaEngine, MediaPort, MediaSeries } from '../../../../node/protocols/media/engine/engine-types.ts';
 import { createMediaSeries } from '../../../../node/protocols/media/metrics.ts';
-import { ImpairedLink } from '../../../../node/api/impaired-link.ts';
 import { type PacketScript, scriptBitsPerSecond } from '../../../../node/protocols/media/packet-script.ts';
 import { profileScript } from '../../../../node/protocols/media/sources.ts';
 import { createUdpNetwork } from '../../../../node/protocols/media/udp/network.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
 import { createHealthMeter } from '../../../../node/runtime/worker/health.ts';
 import type { FromWorker } from '../../../../node/runtime/worker/protocol.ts';
 import { createTimers } from '../../../../node/runtime/worker/timers.ts';
+import { createStatistics } from '../../../../node/stats/stats.ts';
 import { type EngineLoadInit, type FromChild, PREFIX } from './engine-load.ts';
 
 const HOST = '127.0.0.1';

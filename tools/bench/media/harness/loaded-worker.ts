@@ -4,8 +4,8 @@
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { makePlan } from '../../../../node/plan/plan.ts';
 import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
-import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import type { FromWorker, ToWorker } from '../../../../node/runtime/worker/protocol.ts';
+import { WORKER_FLAGS } from '../../../../node/runtime/worker-pool/worker-process.ts';
 import { parseScenario } from '../../../../node/scenario/parse.ts';
 import { type BenchHarness, type BenchProcess, nextMessage } from './harness.ts';
 

@@ -5,12 +5,12 @@
 
 import { createRng } from '../../../../node/base/rng.ts';
 import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
+import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
 import { createProfiler } from '../../../../node/results/compare/profile.ts';
 import type { ComparedRun } from '../../../../node/results/compare/runs.ts';
+import { summarize } from '../../../../node/results/summary/summary.ts';
 import { createHistogram, encodeHistogram, extremesOf, recordInHistogram } from '../../../../node/stats/histogram.ts';
 import type { Series, TypeMetrics } from '../../../../node/stats/stats-types.ts';
-import { summarize } from '../../../../node/results/summary/summary.ts';
-import type { SummaryFacts } from '../../../../node/results/aggregate/summary-facts.ts';
 
 export const TYPES: readonly TypeMetrics[] = [
   {

@@ -3,10 +3,10 @@
 // cost of its own work.
 
 import { programVersion } from '../../../../node/app/program-version.ts';
-import { Collector } from '../../../../node/runtime/statistics/collector.ts';
 import type { RuntimeClock, RuntimeLog } from '../../../../node/runtime/dependencies.ts';
 import type { LoadedRun } from '../../../../node/runtime/load-run.ts';
 import { openRunFolder } from '../../../../node/runtime/run-folder.ts';
+import { Collector } from '../../../../node/runtime/statistics/collector.ts';
 import { createEventQueue } from '../../../sim/event-queue.ts';
 import { scenarioOf } from '../../../sim/final-report.ts';
 import { createWindowGenerator, RANDOM_METRICS } from './random-windows.ts';

@@ -5,8 +5,8 @@
 
 import { decode, encode } from '@ipld/dag-cbor';
 import { createRng, type Rng } from '../../../../node/base/rng.ts';
-import { METRIC } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { MACHINE_ROW } from '../../../../node/stats/machine-rows.ts';
+import { METRIC } from '../../../../node/stats/metrics/builtin-metrics.ts';
 import { createStatistics } from '../../../../node/stats/stats.ts';
 import type { MetricDeclaration, MetricKind, MetricUnit, Series, Window } from '../../../../node/stats/stats-types.ts';
 import { encodeWindow } from '../../../../node/stats/window-codec.ts';

@@ -4,8 +4,8 @@
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { out } from '../../../../node/adapters/terminal.ts';
-import { type BootLab, type LabMachine, openBootLab } from '../../../lab/boot/machines.ts';
 import { type LabServedProgram, labLaunchRequests, serveLabProgram } from '../../../lab/boot/launch-requests.ts';
+import { type BootLab, type LabMachine, openBootLab } from '../../../lab/boot/machines.ts';
 import { kill, type SwarmHarness, statusOf, ticketOf, until, withSwarmHarness } from '../../../lab/swarm-harness.ts';
 
 export interface BootTimes {

@@ -4,10 +4,10 @@
 import { join } from 'node:path';
 import { decode, encode } from '@ipld/dag-cbor';
 import type { WindowFrame } from '../../../../node/core/messages.ts';
-import type { Window } from '../../../../node/stats/stats-types.ts';
-import { decodeWindow } from '../../../../node/stats/window-codec.ts';
 import { RUN_FILES } from '../../../../node/runtime/run-folder.ts';
 import { readWindowFile } from '../../../../node/runtime/statistics/window-file.ts';
+import type { Window } from '../../../../node/stats/stats-types.ts';
+import { decodeWindow } from '../../../../node/stats/window-codec.ts';
 import { startTarget } from '../../../../node/target/target.ts';
 import type { SwarmHarness } from '../../../lab/swarm-harness.ts';
 

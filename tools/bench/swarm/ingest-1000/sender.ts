@@ -9,6 +9,11 @@ import { createHost, type Libp2pHost } from '../../../../node/adapters/mesh/host
 import { createInboundStreams } from '../../../../node/adapters/mesh/inbound.ts';
 import { DEFAULT_MESH_LIMITS, newCounters } from '../../../../node/adapters/mesh/limits.ts';
 import type { MeshHandlers } from '../../../../node/adapters/mesh/types.ts';
+import { decodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
+import { createProver, ed25519Keys, type Prover } from '../../../../node/core/codec/delivery-proofs.ts';
+import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
+import { createMessageCodec } from '../../../../node/core/codec/message-codec.ts';
+import type { AckMessage } from '../../../../node/core/delivery/messages.ts';
 import {
   type Entry,
   type EntryBodies,
@@ -18,11 +23,6 @@ import {
   type NodeId,
   WIRE_VERSION,
 } from '../../../../node/core/messages.ts';
-import type { AckMessage } from '../../../../node/core/delivery/messages.ts';
-import { decodeDelivery } from '../../../../node/core/codec/delivery-codec.ts';
-import { createProver, ed25519Keys, type Prover } from '../../../../node/core/codec/delivery-proofs.ts';
-import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
-import { createMessageCodec } from '../../../../node/core/codec/message-codec.ts';
 
 /** A long dial timeout, because all senders and voters share two cores. */
 const LIMITS = { ...DEFAULT_MESH_LIMITS, dialMsMax: 60_000 };

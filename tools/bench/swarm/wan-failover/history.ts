@@ -8,13 +8,13 @@ import { monotonicNowMs } from '../../../../node/adapters/clock.ts';
 import { loadOrMakeIdentity } from '../../../../node/adapters/identity.ts';
 import { openStore } from '../../../../node/adapters/store.ts';
 import type { Result } from '../../../../node/base/errors.ts';
+import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
+import { readWindows } from '../../../../node/runtime/run-folder.ts';
 import type { ErrorCount, Window } from '../../../../node/stats/stats-types.ts';
 import { decodeWindow, encodeWindow } from '../../../../node/stats/window-codec.ts';
-import { readWindows } from '../../../../node/runtime/run-folder.ts';
-import { createEntryCodec } from '../../../../node/core/codec/entry-codec.ts';
-import { CHECKED_METRIC, recordWindows } from '../ingest-1000/recording.ts';
-import { startRecordingTarget } from '../../shared/recording-target.ts';
 import type { SwarmHarness } from '../../../lab/swarm-harness.ts';
+import { startRecordingTarget } from '../../shared/recording-target.ts';
+import { CHECKED_METRIC, recordWindows } from '../ingest-1000/recording.ts';
 import { scenarioOf } from './swarm.ts';
 
 export interface History {

@@ -3,13 +3,13 @@
 
 import { join } from 'node:path';
 import { out } from '../../../../node/adapters/terminal.ts';
-import { EXIT } from '../../../../node/base/errors.ts';
+import { makeSwarm } from '../../../../node/app/control/operator.ts';
+import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
 import { composeSeed } from '../../../../node/app/run/compose-seed.ts';
 import { driveRun } from '../../../../node/app/run/drive-run.ts';
-import { openNodeConsole } from '../../../../node/console/node-console.ts';
-import { makeSwarm } from '../../../../node/app/control/operator.ts';
 import { prepareRun } from '../../../../node/app/run/prepare-run.ts';
-import type { RunFlags } from '../../../../node/app/options/run-flags.ts';
+import { EXIT } from '../../../../node/base/errors.ts';
+import { openNodeConsole } from '../../../../node/console/node-console.ts';
 
 export interface OperatorInit {
   readonly folder: string;

@@ -4,27 +4,27 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { InstancesRequest, PlanView, ProblemView, RerunView, ScenarioRow, StartRequest, TotalLoadRequest } from '../../../protocol.ts';
+import { Card, Chip, ErrorNotice, Loading } from '../components/components.tsx';
 import { ApiError, api, type VersionedScenario } from '../state/api.ts';
 import { after } from '../state/browser.ts';
+import { useModel } from '../state/model.ts';
+import { goTo } from '../state/route.ts';
+import { displayText } from '../state/text.ts';
 import { LaunchProblems } from './cost-table.tsx';
 import { type Draft, draftOf, keepDraft } from './drafts.ts';
-import { useFileDrop } from './file-drop.ts';
 import type { Editor } from './editor.ts';
-import { LazyEditor } from './lazy-editor.tsx';
+import { useFileDrop } from './file-drop.ts';
 import { ChooseFile, ImportResults } from './file-import.tsx';
+import { InstancesForm } from './instances-form.tsx';
+import { LazyEditor } from './lazy-editor.tsx';
 import { LoadFields } from './load-fields.tsx';
 import { emptyLoadForm, type LoadForm, parseLoadForm, toLoadForm } from './load-form.ts';
-import { InstancesForm } from './instances-form.tsx';
-import { useModel } from '../state/model.ts';
 import { NewScenario } from './new-form.tsx';
-import { Card, Chip, ErrorNotice, Loading } from '../components/components.tsx';
 import { type InstancesFormValues, localOnly, toInstancesForm, toInstancesRequest } from './placements.ts';
 import { PlanCard, ProblemList } from './plan-view.tsx';
-import { goTo } from '../state/route.ts';
 import { ScenarioList } from './scenario-list.tsx';
 import { StartButton } from './start-button.tsx';
 import { type ImportResult, importFiles } from './upload-files.ts';
-import { displayText } from '../state/text.ts';
 import { VariablesForm } from './variables-form.tsx';
 import { WhyNotStarted } from './why-not-started.tsx';
 

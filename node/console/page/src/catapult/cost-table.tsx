@@ -2,8 +2,8 @@
 // items without a known price.
 
 import type { CostView, ProblemView } from '../../../protocol.ts';
-import { Grid } from '../components/grid.tsx';
 import { UntrustedText } from '../components/components.tsx';
+import { Grid } from '../components/grid.tsx';
 import { formatClock, formatCount, formatUsd } from '../state/text.ts';
 
 export function CostTable({ cost }: { cost: CostView }) {

@@ -3,8 +3,8 @@
 import { useEffect, useRef } from 'preact/hooks';
 import { FILE_BYTES_MAX } from '../../../limits.ts';
 import { CommandLine, ErrorNotice, UntrustedText } from '../components/components.tsx';
-import type { ImportResult } from './upload-files.ts';
 import { displayText } from '../state/text.ts';
+import type { ImportResult } from './upload-files.ts';
 
 interface ChooseFileProps {
   readonly isBusy: boolean;

@@ -4,10 +4,10 @@
 import { useEffect, useState } from 'preact/hooks';
 import { NODES_MAX, PLACEMENTS_MAX } from '../../../limits.ts';
 import type { CloudRow } from '../../../protocol.ts';
-import { api } from '../state/api.ts';
 import { ErrorNotice } from '../components/components.tsx';
-import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation } from './placements.ts';
+import { api } from '../state/api.ts';
 import { displayText } from '../state/text.ts';
+import { type InstancesFormValues, newPlacement, type PlacementRow, type RunLocation } from './placements.ts';
 
 const choices: ReadonlyArray<readonly [RunLocation, string]> = [
   ['here', 'This computer'],

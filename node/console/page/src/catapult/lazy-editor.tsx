@@ -1,9 +1,9 @@
 // Lazily loads the editor and the scenario schema, and mounts the editor.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { ErrorNotice } from '../components/components.tsx';
 import { api } from '../state/api.ts';
 import type { Editor } from './editor.ts';
-import { ErrorNotice } from '../components/components.tsx';
 
 export function LazyEditor({
   text,

@@ -4,7 +4,9 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import type { AddedFilesView } from '../../../protocol.ts';
+import { Card, ErrorNotice } from '../components/components.tsx';
 import { ApiError, api } from '../state/api.ts';
+import { displayText } from '../state/text.ts';
 import {
   emptyForm,
   type FieldErrors,
@@ -18,9 +20,7 @@ import {
   toNewScenarioRequest,
   validateNewScenario,
 } from './new-scenario.ts';
-import { Card, ErrorNotice } from '../components/components.tsx';
 import { importFile } from './upload-files.ts';
-import { displayText } from '../state/text.ts';
 
 interface LabeledFieldProps {
   readonly title: string;

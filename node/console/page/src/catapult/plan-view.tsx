@@ -3,11 +3,11 @@
 
 import { useState } from 'preact/hooks';
 import type { InstancesPlan, PlanView, ProblemView } from '../../../protocol.ts';
-import { CostTable } from './cost-table.tsx';
-import { Grid } from '../components/grid.tsx';
 import { Bar, Card, CommandLine, UntrustedText } from '../components/components.tsx';
+import { Grid } from '../components/grid.tsx';
 import { SmallCurve } from '../components/small-curve.tsx';
 import { displayText, formatClock, formatCount, formatShare } from '../state/text.ts';
+import { CostTable } from './cost-table.tsx';
 
 interface ProblemsProps {
   readonly problems: readonly ProblemView[];

@@ -2,9 +2,9 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanView } from '../../../protocol.ts';
+import { CommandLine } from '../components/components.tsx';
 import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { CostTable } from './cost-table.tsx';
-import { CommandLine } from '../components/components.tsx';
 
 interface StartButtonProps {
   readonly plan: PlanView | null;

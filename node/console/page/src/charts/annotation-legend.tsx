@@ -1,9 +1,9 @@
 // The legend of the chart annotations, and an accessible table that lists them with their durations.
 
 import { useState } from 'preact/hooks';
+import { UntrustedText } from '../components/components.tsx';
 import { annotationKinds, formatAnnotationLength, kindNames, type RunAnnotation } from '../state/annotations.ts';
 import { chartWindow, currentMarks } from '../state/model.ts';
-import { UntrustedText } from '../components/components.tsx';
 import { formatClock } from '../state/text.ts';
 
 const INITIAL_ROWS = 100;

@@ -1,7 +1,6 @@
 // Selects the charts of a run: load, arrivals and failures, the latency of the selected metric, and loss, jitter and
 // MOS if the run has them. Metrics are classified by their names.
 
-import type { ChartSeries, ChartSpec } from './chart-spec.ts';
 import {
   ALL_GROUPS_KEY,
   type CauseSeries,
@@ -13,6 +12,7 @@ import {
   type TimelineStore,
 } from '../state/history.ts';
 import { formatCount, formatMs, formatShare } from '../state/text.ts';
+import type { ChartSeries, ChartSpec } from './chart-spec.ts';
 import { sumHistoryColumns } from './downsample-columns.ts';
 
 export const seriesColors = ['series-1', 'series-2', 'series-3', 'series-4', 'series-5'];

@@ -4,14 +4,14 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
-import { type ChartSeries, type ChartSpec, valueScale } from './chart-spec.ts';
-import { handleChartKey, listenToPointer } from './chart-input.ts';
-import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
+import { observeAndRedraw } from '../components/redraw.ts';
 import { annotationsAt, kindNames } from '../state/annotations.ts';
 import { chartWindow, currentMarks, history } from '../state/model.ts';
-import { observeAndRedraw } from '../components/redraw.ts';
 import { displayText, formatClock, truncateText } from '../state/text.ts';
 import { themeColor } from '../state/theme.ts';
+import { type PlotBox, paintAnnotations } from './annotation-paint.ts';
+import { handleChartKey, listenToPointer } from './chart-input.ts';
+import { type ChartSeries, type ChartSpec, valueScale } from './chart-spec.ts';
 import { downsampleColumns } from './downsample-columns.ts';
 
 const HEIGHT = 168;

@@ -2,14 +2,14 @@
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
+import { ALL_GROUPS_KEY } from '../state/history.ts';
+import { chartWindow, history } from '../state/model.ts';
+import { displayText, formatClock } from '../state/text.ts';
+import { AnnotationLegend } from './annotation-legend.tsx';
 import { Chart } from './chart.tsx';
 import { commonCauses, latencyChart, latencyMetrics, loadCharts, mediaCharts } from './chart-list.ts';
 import { HeatChart } from './heat-map.tsx';
-import { ALL_GROUPS_KEY } from '../state/history.ts';
 import { hostCharts, hostNames } from './host-charts.ts';
-import { AnnotationLegend } from './annotation-legend.tsx';
-import { chartWindow, history } from '../state/model.ts';
-import { displayText, formatClock } from '../state/text.ts';
 import { throughputCharts } from './throughput-chart.ts';
 
 const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [

@@ -2,15 +2,15 @@
 // drawn on a canvas aligned with the charts, shows the counts under the pointer, and has a data table.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { observeAndRedraw } from '../components/redraw.ts';
+import { ALL_GROUPS_KEY } from '../state/history.ts';
+import { chartWindow, history } from '../state/model.ts';
+import { displayText, formatClock, formatCount, formatMs } from '../state/text.ts';
+import { themeColor } from '../state/theme.ts';
+import { paintAnnotations } from './annotation-paint.ts';
 import { GUTTER, PADDING_RIGHT } from './chart.tsx';
 import { handleChartKey, listenToPointer } from './chart-input.ts';
 import { bandLabel, computeHeatGrid, type HeatGrid } from './heat-bands.ts';
-import { ALL_GROUPS_KEY } from '../state/history.ts';
-import { paintAnnotations } from './annotation-paint.ts';
-import { chartWindow, history } from '../state/model.ts';
-import { observeAndRedraw } from '../components/redraw.ts';
-import { displayText, formatClock, formatCount, formatMs } from '../state/text.ts';
-import { themeColor } from '../state/theme.ts';
 
 const HEIGHT = 168;
 const BOTTOM = 26;

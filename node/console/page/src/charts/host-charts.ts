@@ -3,10 +3,10 @@
 // Metrics that are always zero get no chart.
 
 import type { HostMetricInfo } from '../../../../results/schemas/impact-types.ts';
-import type { ChartSpec } from './chart-spec.ts';
-import { seriesColors } from './chart-list.ts';
 import { ALL_GROUPS_KEY, hostKey, type TimelineStore } from '../state/history.ts';
 import { formatUnit } from '../state/text.ts';
+import { seriesColors } from './chart-list.ts';
+import type { ChartSpec } from './chart-spec.ts';
 
 const TITLES: Readonly<Record<string, string>> = {
   host_cpu: 'CPU',

@@ -1,9 +1,9 @@
 // The throughput chart: requests per second and failed requests per second, summed over all kinds of requests.
 
 import { REQUEST_SERIES, type RequestSeries } from '../../../../results/aggregate/request-series.ts';
-import type { ChartSpec } from './chart-spec.ts';
 import { ALL_GROUPS_KEY, type MetricColumn, metricKey, type TimelineStore } from '../state/history.ts';
 import { formatCount } from '../state/text.ts';
+import type { ChartSpec } from './chart-spec.ts';
 
 interface Throughput {
   readonly requests: Float32Array;

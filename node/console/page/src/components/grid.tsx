@@ -4,8 +4,8 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { type CellTone, isNumeric, type Table, type TableSection, webTable } from '../../../../results/render/view/table.ts';
-import { Card, UntrustedText } from './components.tsx';
 import { displayText, nameLengthOf } from '../state/text.ts';
+import { Card, UntrustedText } from './components.tsx';
 
 const ROWS_FIRST = 24;
 const TONE_CLASSES: Readonly<Record<CellTone, string>> = { good: 'good', warn: 'warn', bad: 'bad', dim: 'dim', name: '' };

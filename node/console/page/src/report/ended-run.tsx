@@ -3,8 +3,8 @@
 
 import type { ComponentChildren } from 'preact';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
-import { type ChartedRun, chartRun } from '../state/charted-run.ts';
 import { Charts } from '../charts/charts.tsx';
+import { type ChartedRun, chartRun } from '../state/charted-run.ts';
 import { ReportView } from './report.tsx';
 
 export function EndedRun({ summary, run, download }: { summary: Summary; run: ChartedRun | null; download: ComponentChildren }) {

@@ -2,10 +2,10 @@
 // hosts that scouts monitored.
 
 import { injectionDetails, injectionName, injectionText, unhealedFaults } from '../../../../results/impact/format.ts';
-import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { hostTable, impactTable, RECOVERY_NOTE } from '../../../../results/render/view/faults.ts';
-import { TableCard } from '../components/grid.tsx';
+import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import { UntrustedText } from '../components/components.tsx';
+import { TableCard } from '../components/grid.tsx';
 
 export function UnhealedFaults({ summary }: { summary: Summary }) {
   const stuck = unhealedFaults(summary);

@@ -2,8 +2,8 @@
 // shows progress, and the reason if the server cannot build it.
 
 import { useState } from 'preact/hooks';
-import { api } from '../state/api.ts';
 import { ErrorNotice } from '../components/components.tsx';
+import { api } from '../state/api.ts';
 
 function save(content: Blob, fileName: string): void {
   const link = Object.assign(document.createElement('a'), { href: URL.createObjectURL(content), download: fileName });

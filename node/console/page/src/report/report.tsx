@@ -3,22 +3,22 @@
 
 import type { ComponentChildren } from 'preact';
 import { describeExit } from '../../../../base/errors.ts';
-import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
-import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
-import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
-import { formatDuration } from '../../../../stats/units.ts';
 import { browserTable, metricTables, worstStreamTable } from '../../../../results/render/view/metrics.ts';
 import { byImportance, locationTable, nodeTable } from '../../../../results/render/view/nodes.ts';
 import { isCutShort, outcomeOf } from '../../../../results/render/view/outcome.ts';
 import { artifactStateText, errorTable, eventTable, fileTable, loadTable, secondaryMetrics } from '../../../../results/render/view/run.ts';
+import type { CategorySummary, Summary } from '../../../../results/schemas/summary-types.ts';
+import { keyMetrics } from '../../../../results/summary/key-metrics.ts';
+import { mainReasonOf } from '../../../../results/summary/main-reason.ts';
+import { formatDuration } from '../../../../stats/units.ts';
 import type { RunRow } from '../../../protocol.ts';
-import { TableCard, TableView } from '../components/grid.tsx';
-import { ImpactOfRun, UnhealedFaults } from './impact.tsx';
-import { KeyMetrics, Target } from './key-metrics.tsx';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
-import { RequestsOfRun } from './requests.tsx';
+import { TableCard, TableView } from '../components/grid.tsx';
 import { SmallCurve } from '../components/small-curve.tsx';
 import { displayText } from '../state/text.ts';
+import { ImpactOfRun, UnhealedFaults } from './impact.tsx';
+import { KeyMetrics, Target } from './key-metrics.tsx';
+import { RequestsOfRun } from './requests.tsx';
 import { Thresholds } from './thresholds.tsx';
 
 export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['verdict']>>, Tone>> = {

@@ -1,9 +1,9 @@
 // The table of requests in the live view and in the report. A run whose endpoints make no requests has no such table.
 
-import { type DashboardView, RECENT_S, type Summary } from '../../../../results/schemas/summary-types.ts';
-import { formatCount, formatPercent, formatRate } from '../../../../stats/units.ts';
 import { latencyText, requestTable } from '../../../../results/render/view/requests.ts';
 import { buildTable, NONE } from '../../../../results/render/view/table.ts';
+import { type DashboardView, RECENT_S, type Summary } from '../../../../results/schemas/summary-types.ts';
+import { formatCount, formatPercent, formatRate } from '../../../../stats/units.ts';
 import { TableCard } from '../components/grid.tsx';
 
 const ROWS_FIRST = 12;

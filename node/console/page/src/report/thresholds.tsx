@@ -1,9 +1,9 @@
 // The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
 // limit, whether that is an upper or a lower limit.
 
+import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/run.ts';
 import type { ThresholdResult } from '../../../../results/schemas/summary-types.ts';
 import { formatValue } from '../../../../stats/units.ts';
-import { observedText, THRESHOLD_STATES } from '../../../../results/render/view/run.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
 import { formatShare, NONE } from '../state/text.ts';
 

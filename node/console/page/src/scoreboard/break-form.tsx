@@ -5,9 +5,9 @@ import { useEffect, useState } from 'preact/hooks';
 import { shellJoin } from '../../../../base/shell-quote.ts';
 import { type BreakRequest, breakArgv } from '../../../../plan/fault-format.ts';
 import type { FaultTypeRow } from '../../../protocol.ts';
-import { api } from '../state/api.ts';
-import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { ErrorNotice } from '../components/components.tsx';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { api } from '../state/api.ts';
 
 const INITIAL_VALUES = { type: '', options: '', for: '30s', where: '', pick: '' };
 type FormValues = typeof INITIAL_VALUES;

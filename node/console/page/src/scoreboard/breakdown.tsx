@@ -1,8 +1,8 @@
 // Tables of the run by provider and by region: load, failures, CPU usage and latency of the nodes with each label value.
 
 import type { LiveState } from '../../../protocol.ts';
-import { type LabelSum, sumsByLabel } from '../report/node-rows.ts';
 import { Card, UntrustedText } from '../components/components.tsx';
+import { type LabelSum, sumsByLabel } from '../report/node-rows.ts';
 import { displayText, formatCount, formatMs, formatShare } from '../state/text.ts';
 
 const labels = [

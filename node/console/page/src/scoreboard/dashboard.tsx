@@ -3,13 +3,13 @@
 
 import { useState } from 'preact/hooks';
 import type { EventRow, LiveState, NodeRow } from '../../../protocol.ts';
+import { Thresholds } from '../report/thresholds.tsx';
+import { formatClock } from '../state/text.ts';
 import { LocationBreakdown } from './breakdown.tsx';
 import { EventList } from './event-list.tsx';
 import { NodeTable } from './node-table.tsx';
 import { GroupTable, Overview } from './overview.tsx';
 import { ShardMapCard } from './shard-map.tsx';
-import { formatClock } from '../state/text.ts';
-import { Thresholds } from '../report/thresholds.tsx';
 
 export const LoadSection = ({ live }: { live: LiveState }) => (
   <div class="columns">

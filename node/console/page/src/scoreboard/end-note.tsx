@@ -2,9 +2,9 @@
 // not be fetched in time, the notice explains where to find it.
 
 import { outcomeOf } from '../../../../results/render/view/outcome.ts';
-import type { PageModel } from '../state/model.ts';
 import { UntrustedText } from '../components/components.tsx';
 import { outcomeTone } from '../report/report.tsx';
+import type { PageModel } from '../state/model.ts';
 import { isServedByNode } from '../state/run-status.ts';
 
 export const formatWallTime = (wallMs: number): string => new Date(wallMs).toLocaleTimeString();

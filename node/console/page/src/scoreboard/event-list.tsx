@@ -2,8 +2,8 @@
 
 import { useState } from 'preact/hooks';
 import type { EventRow } from '../../../protocol.ts';
-import { kindNames } from '../state/annotations.ts';
 import { Card, UntrustedText } from '../components/components.tsx';
+import { kindNames } from '../state/annotations.ts';
 import { formatClock } from '../state/text.ts';
 
 const INITIAL_ROWS = 100;

@@ -7,10 +7,10 @@ import { useState } from 'preact/hooks';
 import { formatDuration } from '../../../../base/duration.ts';
 import { shellJoin } from '../../../../base/shell-quote.ts';
 import type { FaultRow, LiveState } from '../../../protocol.ts';
-import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from '../components/components.tsx';
-import { useRunCommands } from './run-controls.tsx';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { displayText, formatClock, NONE } from '../state/text.ts';
+import { useRunCommands } from './run-controls.tsx';
 
 const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
   waiting: ['pending', 'calm'],

@@ -4,12 +4,12 @@
 import { useEffect, useState } from 'preact/hooks';
 import { shellJoin } from '../../../../base/shell-quote.ts';
 import type { NodeRow } from '../../../protocol.ts';
+import { Card, CommandLine, ErrorNotice, UntrustedText } from '../components/components.tsx';
+import { usePanel } from '../components/panel.ts';
 import { api } from '../state/api.ts';
 import { every } from '../state/browser.ts';
-import { parseLogLine } from './log-lines.ts';
-import { usePanel } from '../components/panel.ts';
-import { Card, CommandLine, ErrorNotice, UntrustedText } from '../components/components.tsx';
 import { displayText } from '../state/text.ts';
+import { parseLogLine } from './log-lines.ts';
 
 const POLL_MS = 2000;
 

@@ -3,8 +3,8 @@
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../../protocol.ts';
-import { findNodes, type NodeColumn, nodeCpuUsage, roleText, sortNodes } from '../report/node-rows.ts';
 import { Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
+import { findNodes, type NodeColumn, nodeCpuUsage, roleText, sortNodes } from '../report/node-rows.ts';
 import { displayText, formatBytes, formatCount, formatMs, formatShare, truncateText } from '../state/text.ts';
 
 const ROW_PX = 32;

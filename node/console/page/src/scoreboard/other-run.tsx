@@ -3,9 +3,9 @@
 
 import { useState } from 'preact/hooks';
 import type { WatchRequest } from '../../../protocol.ts';
+import { ErrorNotice, UntrustedText } from '../components/components.tsx';
 import { api } from '../state/api.ts';
 import { leaveRun, type PageModel } from '../state/model.ts';
-import { ErrorNotice, UntrustedText } from '../components/components.tsx';
 
 export function OtherRun({ started, replacedRun, session }: Pick<PageModel, 'started' | 'replacedRun' | 'session'>) {
   const [error, setError] = useState<unknown>(null);

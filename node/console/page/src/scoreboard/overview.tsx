@@ -1,14 +1,14 @@
 // The top of the Scoreboard: phase, clock, key metrics, and the planned, assigned and active load of each group.
 
-import { liveKeyMetrics } from '../../../../results/summary/key-metrics.ts';
 import type { DashboardView } from '../../../../results/schemas/summary-types.ts';
+import { liveKeyMetrics } from '../../../../results/summary/key-metrics.ts';
 import type { LiveState } from '../../../protocol.ts';
-import { loadKey } from '../state/history.ts';
-import { KeyMetrics, Target } from '../report/key-metrics.tsx';
-import { history } from '../state/model.ts';
 import { Bar, Card, Chip, type Tone, UntrustedText } from '../components/components.tsx';
-import { ALL_GROUPS_CHOICE, selectedFactor } from './scaling.ts';
+import { KeyMetrics, Target } from '../report/key-metrics.tsx';
+import { loadKey } from '../state/history.ts';
+import { history } from '../state/model.ts';
 import { displayText, formatClock, formatCount, formatMs, formatUsd } from '../state/text.ts';
+import { ALL_GROUPS_CHOICE, selectedFactor } from './scaling.ts';
 
 const phaseTone: Readonly<Record<DashboardView['phase'], Tone>> = {
   forming: 'calm',

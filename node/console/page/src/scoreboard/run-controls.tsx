@@ -6,13 +6,13 @@ import { useState } from 'preact/hooks';
 import { shellJoin } from '../../../../base/shell-quote.ts';
 import { FACTOR_MAX } from '../../../limits.ts';
 import type { CommandRequest, GroupFactor, LiveState } from '../../../protocol.ts';
-import { api } from '../state/api.ts';
-import { ConfirmDialog } from '../components/confirm-dialog.tsx';
-import { BreakButton } from './break-form.tsx';
-import { currentModel, updateModel } from '../state/model.ts';
 import { CommandLine, ErrorNotice } from '../components/components.tsx';
-import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from './scaling.ts';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { api } from '../state/api.ts';
+import { currentModel, updateModel } from '../state/model.ts';
 import { displayText, formatCount } from '../state/text.ts';
+import { BreakButton } from './break-form.tsx';
+import { ALL_GROUPS_CHOICE, factorsAfterCommand, isPaused, scaleCommands, selectedFactor } from './scaling.ts';
 
 const STEP = 0.1;
 

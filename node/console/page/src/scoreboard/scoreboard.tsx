@@ -3,23 +3,23 @@
 
 import { useState } from 'preact/hooks';
 import type { NodeRow } from '../../../protocol.ts';
-import { LastLiveView, LoadSection, LocationsSection, NodesSection } from './dashboard.tsx';
-import { chartRun, watchedRun } from '../state/charted-run.ts';
 import { Charts } from '../charts/charts.tsx';
-import { EndNote } from './end-note.tsx';
 import { EndedRun } from '../report/ended-run.tsx';
-import { LiveFaults } from './faults.tsx';
-import { LogView } from './log-view.tsx';
-import { type PageModel, useModel } from '../state/model.ts';
-import { OtherRun } from './other-run.tsx';
-import { Alerts, Overview } from './overview.tsx';
 import { ReportDownload } from '../report/report-download.tsx';
 import { RequestsNow } from '../report/requests.tsx';
+import { chartRun, watchedRun } from '../state/charted-run.ts';
+import { type PageModel, useModel } from '../state/model.ts';
 import { type RunStatus, runStatusOf } from '../state/run-status.ts';
-import { StartedCard } from './started-card.tsx';
-import { RunControls } from './run-controls.tsx';
 import { displayText } from '../state/text.ts';
+import { LastLiveView, LoadSection, LocationsSection, NodesSection } from './dashboard.tsx';
+import { EndNote } from './end-note.tsx';
+import { LiveFaults } from './faults.tsx';
+import { LogView } from './log-view.tsx';
+import { OtherRun } from './other-run.tsx';
+import { Alerts, Overview } from './overview.tsx';
 import { ReadOnlyNote } from './read-only-note.tsx';
+import { RunControls } from './run-controls.tsx';
+import { StartedCard } from './started-card.tsx';
 
 const emptyTitles: Partial<Readonly<Record<RunStatus, string>>> = {
   connecting: 'Connecting',

@@ -3,9 +3,9 @@
 
 import { useState } from 'preact/hooks';
 import type { StartedProcessView } from '../../../protocol.ts';
-import { api } from '../state/api.ts';
-import { ConfirmDialog } from '../components/confirm-dialog.tsx';
 import { Card, Chip, CommandLine, ErrorNotice, type Tone, UntrustedText } from '../components/components.tsx';
+import { ConfirmDialog } from '../components/confirm-dialog.tsx';
+import { api } from '../state/api.ts';
 
 /** The exit code of a run that the operator stopped. */
 const STOPPED = 105;

@@ -4,9 +4,9 @@
 
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
 import type { RunTimeline, TimelineMessage } from '../../../protocol.ts';
-import { TimelineStore } from './history.ts';
 import { annotationsOf, type RunAnnotation, type ThresholdSnapshot } from './annotations.ts';
 import { ChartWindow } from './chart-window.ts';
+import { TimelineStore } from './history.ts';
 
 export interface ChartedRun {
   readonly history: TimelineStore;

@@ -3,11 +3,11 @@
 
 import { useEffect, useState } from 'preact/hooks';
 import type { Summary } from '../../../../results/schemas/summary-types.ts';
-import { EVENTS_MAX } from '../../../limits.ts';
 import { isMoreComplete } from '../../../completeness.ts';
+import { EVENTS_MAX } from '../../../limits.ts';
 import type { EventRow, LiveMessage, LiveState, SessionView, StartedProcessView, UnreachableMessage } from '../../../protocol.ts';
-import { applyTimeline, finalThresholdState, watchedRun } from './charted-run.ts';
 import { annotationsOf, withoutRoutineSwarmEvents } from './annotations.ts';
+import { applyTimeline, finalThresholdState, watchedRun } from './charted-run.ts';
 
 export { chartWindow, currentMarks, history } from './charted-run.ts';
 

@@ -1,10 +1,10 @@
 // Compiles the steps of custom signaling once per group.
 
 import { z } from 'zod';
-import type { CompiledRequest } from '../../../../protocols/http/compile-request.ts';
-import { compileCapture, type ResponseCapture } from '../../../../protocols/http/checks.ts';
-import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileJsonTemplate, compileTemplate, type Template } from '../../../../plan/template.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
+import { compileCapture, type ResponseCapture } from '../../../../protocols/http/checks.ts';
+import type { CompiledRequest } from '../../../../protocols/http/compile-request.ts';
 import { compileWebsocket, type MessageMatcher } from '../../../../protocols/websocket/compile.ts';
 import { connectionFields, type MessageCondition, sessionFields } from '../../../../protocols/websocket/options.ts';
 import { receiveCountsOf } from '../../publish-subscribe.ts';

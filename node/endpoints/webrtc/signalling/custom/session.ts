@@ -3,14 +3,14 @@
 // the next message can be matched against them. Replies are sent in order.
 
 import { parseJson } from '../../../../base/json-path.ts';
-import { type CheckedResponse, lazyJson } from '../../../../protocols/http/checks.ts';
 import type { TemplateValues } from '../../../../plan/template.ts';
+import { type CheckedResponse, lazyJson } from '../../../../protocols/http/checks.ts';
 import type { Peer } from '../../../../protocols/webrtc/types.ts';
 import type { IncomingWebSocketMessage } from '../../../../protocols/websocket/incoming.ts';
 import type { PendingRequest } from '../../signaling-client.ts';
-import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
 import { TrickleBuffer, type TrickleCandidate } from '../../trickle.ts';
 import type { SignalingHost, SignalingSession } from '../../types.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
 import type { CustomScript, CustomStep } from './compile.ts';
 
 interface PeerState {

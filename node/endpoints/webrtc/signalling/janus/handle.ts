@@ -2,9 +2,9 @@
 // hang-ups use the core API.
 
 import type { Peer } from '../../../../protocols/webrtc/types.ts';
-import { requireDescription, visitTargetError } from '../../visit-error.ts';
 import { TrickleBuffer } from '../../trickle.ts';
 import type { OpenPeerOptions, SignalingGroup, SignalingHost } from '../../types.ts';
+import { requireDescription, visitTargetError } from '../../visit-error.ts';
 import type { JanusGateway, JanusRequestOptions } from './gateway.ts';
 import { type JanusMessage, type JanusPluginData, jsepDescriptionOf } from './messages.ts';
 

@@ -1,7 +1,7 @@
 // Signaling `janus`: opens a session on the Janus WebSocket API (gateway.ts) and joins through one of four plugins.
 
-import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileTemplate, type Template } from '../../../../plan/template.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
 import type { SignalingGroup, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';
 import { JanusGateway } from './gateway.ts';
 import { type JanusOptions, janusSchema, PLUGIN_CAPABILITIES } from './options.ts';

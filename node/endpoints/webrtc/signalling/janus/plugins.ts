@@ -1,9 +1,9 @@
 // Clients for the Janus plugins that use a single peer connection. EchoTest returns the media it receives, AudioBridge
 // sends a room's mix, and Streaming sends a mountpoint.
 
-import { visitTargetError } from '../../visit-error.ts';
 import { publishedKindsOf, receiveCountsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
+import { visitTargetError } from '../../visit-error.ts';
 import { JanusHandle, type JanusPlugin } from './handle.ts';
 
 export const echotest: JanusPlugin = async (init) => {

@@ -2,9 +2,9 @@
 // publishers and publishes. A second handle carries all subscriptions, and Janus sends a new offer whenever they
 // change.
 
-import { visitTargetError } from '../../visit-error.ts';
 import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
+import { visitTargetError } from '../../visit-error.ts';
 import { JanusHandle, type JanusPlugin, type JanusPluginInit } from './handle.ts';
 import type { JanusMember, JanusMessage, JanusPluginData } from './messages.ts';
 

@@ -1,8 +1,8 @@
 // Signaling `livekit`: joins a LiveKit room with a given token, or with one generated from the API key and secret.
 
 import { z } from 'zod';
-import { urlEscape } from '../../../../plan/template-filters.ts';
 import { compileTemplate } from '../../../../plan/template.ts';
+import { urlEscape } from '../../../../plan/template-filters.ts';
 import { PUBLISHERS_MAX, TRACK_KINDS } from '../../publish-subscribe.ts';
 import { socketUrlSchema } from '../../schemas.ts';
 import type { SignalingGroup, SignalingHost, SignalingProtocol, SignalingSessionFactory } from '../../types.ts';

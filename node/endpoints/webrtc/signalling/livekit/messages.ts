@@ -2,9 +2,9 @@
 
 import type { SignalRequest, SignalResponse } from '@livekit/protocol';
 import type { PublishProfile } from '../../../../protocols/webrtc/types.ts';
-import { visitTargetError } from '../../visit-error.ts';
-import { sdpAttributeValues } from '../../http-fields.ts';
 import type { DataEnvelope } from '../../data-messages.ts';
+import { sdpAttributeValues } from '../../http-fields.ts';
+import { visitTargetError } from '../../visit-error.ts';
 import type * as definitions from './protocol.ts';
 
 export type LivekitProtocol = typeof definitions;

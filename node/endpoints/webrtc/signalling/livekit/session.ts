@@ -15,12 +15,12 @@ import { getAtJsonPath, parseJson } from '../../../../base/json-path.ts';
 import type { Template } from '../../../../plan/template.ts';
 import type { IceServer } from '../../../../protocols/webrtc/link/types.ts';
 import type { Peer } from '../../../../protocols/webrtc/types.ts';
-import type { PendingRequest } from '../../signaling-client.ts';
-import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
 import { publishedKindsOf } from '../../publish-subscribe.ts';
 import { RoomRoster } from '../../roster.ts';
+import type { PendingRequest } from '../../signaling-client.ts';
 import { TrickleBuffer } from '../../trickle.ts';
 import type { SignalingGroup, SignalingHost, SignalingSession } from '../../types.ts';
+import { requireDescription, VisitError, visitGeneratorError, visitTargetError } from '../../visit-error.ts';
 import {
   addTrackRequestsOf,
   type LivekitProtocol,

@@ -15,7 +15,13 @@ import {
   uint32,
   unpadded,
 } from './frames.ts';
-import { type Http2RequestHead, type Http2ResponseHead, parseResponseHead, RequestHeaderEncoder, ResponseHeaderDecoder } from './headers.ts';
+import {
+  type Http2RequestHead,
+  type Http2ResponseHead,
+  parseResponseHead,
+  RequestHeaderEncoder,
+  ResponseHeaderDecoder,
+} from './headers.ts';
 import type { HeaderField } from './hpack.ts';
 
 export interface Http2Request extends Http2RequestHead {

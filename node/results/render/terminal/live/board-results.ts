@@ -1,17 +1,17 @@
 // The sections of the live view that describe the target: totals, the table by request, media quality and thresholds.
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
+import { formatMs, formatPercent, formatRate, plural } from '../../../../stats/units.ts';
 import type { DashboardRequest, DashboardTotal } from '../../../aggregate/recent-requests.ts';
 import { type DashboardView, RECENT_S } from '../../../schemas/summary-types.ts';
-import { formatMs, formatPercent, formatRate, plural } from '../../../../stats/units.ts';
 import { thresholdTable } from '../../view/run.ts';
-import { type DashboardSection, listSection } from './dashboard-layout.ts';
 import { qualityLines } from '../quality-lines.ts';
 import { terminalTable } from '../sections.ts';
-import { type DashboardHistory, SPARK_S, sparkline } from './sparkline.ts';
 import type { Style } from '../style.ts';
 import { renderTable, type TerminalColumn, type TerminalRow } from '../table.ts';
 import { displayWidth, padLeft, padRight, truncate, withoutColor } from '../text.ts';
+import { type DashboardSection, listSection } from './dashboard-layout.ts';
+import { type DashboardHistory, SPARK_S, sparkline } from './sparkline.ts';
 
 const EMPTY: DashboardSection = { height: 0, render: () => [] };
 /** Narrower terminals have no room for a table. */

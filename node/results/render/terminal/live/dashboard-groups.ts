@@ -2,11 +2,11 @@
 // bar is the group's own planned peak.
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
-import type { DashboardGroup } from '../../../schemas/summary-types.ts';
 import { formatCount, formatMs, formatRate, plural } from '../../../../stats/units.ts';
-import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
+import type { DashboardGroup } from '../../../schemas/summary-types.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, padLeft, padRight, truncate } from '../text.ts';
+import { type DashboardHistory, SPARK_COLUMNS, sparkline } from './sparkline.ts';
 
 const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 const BAR_MIN = 8;

@@ -3,16 +3,16 @@
 // Rendering is deterministic.
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
+import { formatClock, formatCount, formatUsd, plural } from '../../../../stats/units.ts';
 import type { Spending } from '../../../aggregate/spending.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
-import { formatClock, formatCount, formatUsd, plural } from '../../../../stats/units.ts';
-import { groupCells, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
-import { type DashboardSection, fitSections, listSection } from './dashboard-layout.ts';
-import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './board-results.ts';
-import { KEYS_HELP } from './keys.ts';
-import { type DashboardHistory, NO_HISTORY } from './sparkline.ts';
 import type { Style } from '../style.ts';
 import { displayWidth, justify, truncate } from '../text.ts';
+import { qualitySection, requestSection, thresholdSection, totalItems, totalSection } from './board-results.ts';
+import { groupCells, groupLines, hiddenGroupsLine } from './dashboard-groups.ts';
+import { type DashboardSection, fitSections, listSection } from './dashboard-layout.ts';
+import { KEYS_HELP } from './keys.ts';
+import { type DashboardHistory, NO_HISTORY } from './sparkline.ts';
 
 export interface DashboardSize {
   readonly columns: number;

@@ -6,10 +6,10 @@
 
 import { sanitizeLine } from '../../../../base/sanitize-text.ts';
 import type { DashboardView } from '../../../schemas/summary-types.ts';
-import { type DashboardSize, renderDashboard, renderPlain } from './dashboard.ts';
-import { type DashboardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 import { createStyle } from '../style.ts';
 import { displayWidth } from '../text.ts';
+import { type DashboardSize, renderDashboard, renderPlain } from './dashboard.ts';
+import { type DashboardHistory, extendHistory, NO_HISTORY } from './sparkline.ts';
 
 export interface Scoreboard {
   /** Shows this view. Called about once a second. */
