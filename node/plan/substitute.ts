@@ -3,11 +3,10 @@
 // defined by the endpoint type) remain templates (template.ts) and are filled from valuesFor. Every name is checked
 // before the run, and the environment is not accessible.
 
-import { REFERENCE } from '../base/placeholder.ts';
 import { nearest } from '../base/suggest.ts';
 import type { MeetingFacts, PlannedSession } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
-import { compileTemplate, NAME_PATTERN, type TemplateEscape } from './template.ts';
+import { compileTemplate, NAME_PATTERN, REFERENCE, type TemplateEscape } from './template.ts';
 import { filters } from './template-filters.ts';
 
 export type Scalar = string | number | boolean;

@@ -62,13 +62,13 @@ const LINES_SHOWN = 30;
 const AUDIT_MS = 1000;
 
 function createSimNode(spec: NodeSpec): SimNode {
-  const node = {
+  const node: Omit<SimNode, 'workers'> = {
     spec,
     index: spec.index,
     id: spec.id,
     clock: spec.clock,
-    status: 'unborn' as const,
-    life: 0,
+    status: 'unborn',
+    incarnation: 0,
     state: null,
     bornMs: 0,
     crashedMs: 0,
@@ -93,7 +93,7 @@ function createSimNode(spec: NodeSpec): SimNode {
     exitMs: 0,
     ghost: createGhost(),
   };
-  const simNode = node as unknown as SimNode;
+  const simNode = node as SimNode;
   simNode.workers = createWorkers(simNode, 0);
   return simNode;
 }

@@ -24,7 +24,7 @@ import { until } from '../../support/until.ts';
 
 interface Mock {
   readonly cloud: Cloud;
-  readonly order: CloudLaunchRequest;
+  readonly request: CloudLaunchRequest;
   nowMs(): number;
   advance(ms: number): void;
   running(): number;
@@ -55,7 +55,7 @@ async function aws(): Promise<Mock> {
     minimalEc2Client({ url: fake.url, region, keyId: KEY_ID, onVendorTime });
   return {
     cloud: createAwsCloud({ ...awsComponents(fake), sendTo }),
-    order: gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
+    request: gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE] }),
     nowMs: fake.nowMs,
     advance: fake.advance,
     running: () => account.alive().filter((each) => account.stateOf(each) === 'running').length,
@@ -79,7 +79,7 @@ async function gce(): Promise<Mock> {
   let isStuck = false;
   return {
     cloud: await openGce({ ...google, components: holding(google.components, () => isStuck && running() === 2) }),
-    order: gceLaunchRequest({ wallMsMax: 86_400_000 }),
+    request: gceLaunchRequest({ wallMsMax: 86_400_000 }),
     nowMs: () => project.nowMs,
     advance: (ms) => project.advance(ms),
     running,
@@ -116,7 +116,7 @@ async function openstack(): Promise<Mock> {
   if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
   return {
     cloud: opened.value,
-    order: openStackLaunchRequest('v3'),
+    request: openStackLaunchRequest('v3'),
     nowMs: () => project.nowMs,
     advance(ms) {
       project.nowMs += ms;
@@ -174,13 +174,13 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
     prepared: { plan: { shards: [] }, scenario: { policies: {} } },
     flags: { joinWithin: 3_600_000, onCoordinatorLoss: 'reelect' },
     clouds: { fleet, typeOf: () => ({}) },
-    requests: [{ ...mock.order, cloud: 'mock' }],
+    requests: [{ ...mock.request, cloud: 'mock' }],
     minNodes: 2,
     controlled: { drive },
     gate: async (exit: string) => exit,
   };
   const seed = { node: { status: () => ({ ...swarm, nodes: Array(mock.running()).fill({ load: true }) }) } };
-  const init = { seed, parts: [{ cloud: 'mock', order: mock.order }], launching, server: {} };
+  const init = { seed, parts: [{ cloud: 'mock', request: mock.request }], launching, server: {} };
   await runOnFleet(plan as unknown as LaunchContext, init as unknown as FleetRunOptions);
   expect(hasRun).toBe(true);
   expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
@@ -191,7 +191,7 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
     const mock = await open();
     mock.stickOne();
     await launchOn(mock, async ({ swarm, records }) => {
-      expect(records.get('run1')).toMatchObject({ places: [{ region: mock.order.region }] });
+      expect(records.get('run1')).toMatchObject({ places: [{ region: mock.request.region }] });
       expect(records.get('run1')?.outlivesLauncher).toBeUndefined();
       await until('two instances run', () => mock.running() === 2);
       swarm.phase = 'running';
@@ -221,7 +221,7 @@ it('a committee continues without a member whose launch request stays open, and 
     return outcome;
   };
   const { fleet, records } = fleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
-  const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', request: { ...mock.order, orderId, count: 1 } }));
+  const parts = ['c0', 'c1', 'c2'].map((orderId) => ({ cloud: 'mock', request: { ...mock.request, orderId, count: 1 } }));
   expect(await launchCommittee(fleet, parts, launching)).toMatchObject({ ok: true });
   expect(records.get('run1')?.launched?.machines).toHaveLength(3);
 });
@@ -233,7 +233,7 @@ describe('the requests of one launch', () => {
   };
 
   it('share the Elastic IP quota of an AWS region', async () => {
-    const { cloud, order } = await aws();
+    const { cloud, request: order } = await aws();
     const reserved = { ...order, address: 'reserved' } as const;
     expect(await errorsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
     expect(await errorsOf(cloud, reserved, reserved)).toEqual([
@@ -242,7 +242,7 @@ describe('the requests of one launch', () => {
   });
 
   it('share the quotas of an OpenStack project', async () => {
-    const { cloud, order } = await openstack();
+    const { cloud, request: order } = await openstack();
     expect(await errorsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
     expect(await errorsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 more instances are needed')]);
   });

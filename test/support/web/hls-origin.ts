@@ -62,7 +62,7 @@ export async function watch(origin: MockHlsOrigin, seconds: number, written: Moc
   // The deadline sweep uses its own interval timer.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
-  const context = { values: {}, rng: createRng(1), fail, broken: fail, leaving: null as string | null };
+  const context = { values: {}, rng: createRng(1), fail, reportGeneratorError: fail, leaving: null as string | null };
   const watching = new PlaybackSession(audience, { context: context as unknown as EndpointContext, captured: {}, cookies: null });
   const running = watching.run(0, () => {});
   for (let second = 0; second < seconds; second++) {

@@ -193,7 +193,7 @@ function performer(appendOwn: () => Promise<void>): { perform: (effects: Effects
         await appendOwn();
         calls.push('persist');
       },
-      keep: async () => void calls.push('keep'),
+      appendReplicated: async () => void calls.push('keep'),
     },
     codec: { encodeGossip: () => bytes, encodeMessage: () => bytes, encodeEntries: () => [bytes] },
     onEntries: call('entries'),

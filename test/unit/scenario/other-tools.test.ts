@@ -29,7 +29,7 @@ it.each([
 });
 
 it('a k6 script is pointed to the migration guide', () => {
-  expect(foreignFileProblem({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^scenarios\/COMING-FROM\.md/);
+  expect(foreignFileProblem({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^docs\/migrating\.md/);
 });
 
 it('an invalid scenario is not mistaken for another format that it mentions', () => {

@@ -73,7 +73,7 @@ describe('echo', () => {
     await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=inactive'] })) });
     one.send(rtp({ sequence: 1 }));
     expect(media(a).rejected).toEqual({
-      describeUnknownSender: 1,
+      stranger: 1,
       truncated: 4,
       version: 1,
       'payload-type': 1,
@@ -94,7 +94,7 @@ describe('echo', () => {
     await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 3 });
     one.send(rtp({ sequence: 3 }));
     expect(one.heard()).toEqual([]);
-    expect(media(a)).toMatchObject({ in: 2, rejected: { describeUnknownSender: 1 } });
+    expect(media(a)).toMatchObject({ in: 2, rejected: { stranger: 1 } });
   });
 });
 
@@ -281,7 +281,7 @@ describe('ports', () => {
     for (const each of [one, two, three, four]) expect(each.heard().map(sequenceOf)).toEqual([each.bridgePort]);
     await a.request('BYE', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
     one.send(rtp({ sequence: 1 }));
-    expect(media(a).rejected).toEqual({ describeUnknownSender: 1 });
+    expect(media(a).rejected).toEqual({ stranger: 1 });
     three.send(rtp({ sequence: 2 }));
     expect(three.heard()).toHaveLength(2);
   });

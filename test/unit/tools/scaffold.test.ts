@@ -47,7 +47,7 @@ describe('a registry scan', () => {
     const folder = join(scratchPath, 'endpoints');
     mkdirSync(join(folder, 'rtp'), { recursive: true });
     mkdirSync(join(folder, 'examples'));
-    for (const file of ['websocket.ts', 'endpoint.ts', 'http.ts', 'notes.md', 'rtp/index.ts', 'rtp/pacing.ts', 'examples/a.py']) {
+    for (const file of ['websocket.ts', 'metric.ts', 'http.ts', 'notes.md', 'rtp/index.ts', 'rtp/pacing.ts', 'examples/a.py']) {
       writeFileSync(join(folder, file), '');
     }
     expect(registryFiles(folder)).toEqual(['http.ts', 'rtp/index.ts', 'websocket.ts']);
@@ -59,7 +59,7 @@ describe('a registry scan', () => {
 
   it('imports what it finds', async () => {
     const scanned = await scan('endpoints');
-    expect(scanned.map(({ file }) => file)).not.toContain('endpoint.ts');
+    expect(scanned.map(({ file }) => file)).not.toContain('metric.ts');
     for (const { module } of scanned) expect(module).toBeTypeOf('object');
   });
 });
@@ -68,11 +68,11 @@ describe('the programs a node starts', () => {
   const url = (...path: string[]) => pathToFileURL(join('/', 'somewhere', ...path)).href;
 
   it('are the sources when it runs from the sources', () => {
-    expect(entryPaths(url('node', 'commands', 'parts', 'entries.ts'))).toEqual({
+    expect(entryPaths(url('node', 'app', 'entry-paths.ts'))).toEqual({
       node: join('/', 'somewhere', 'node', 'quilt-swarm.mjs'),
-      worker: join('/', 'somewhere', 'node', 'worker', 'worker.ts'),
-      statistics: join('/', 'somewhere', 'node', 'commands', 'parts', 'statistics-main.ts'),
-      watchdog: join('/', 'somewhere', 'node', 'commands', 'parts', 'watchdog-main.ts'),
+      worker: join('/', 'somewhere', 'node', 'runtime', 'worker', 'worker.ts'),
+      statistics: join('/', 'somewhere', 'node', 'app', 'statistics-main.ts'),
+      watchdog: join('/', 'somewhere', 'node', 'app', 'faults', 'watchdog-main.ts'),
     });
   });
 

@@ -49,7 +49,7 @@ export async function watchHls(
   const fail = (cause: string, example: string): void => void seen.failures.push(`${cause}: ${example}`);
   const { signal } = controller;
   let reason: string | null = null;
-  const base = { values: {}, rng: createRng(1), signal, fail, broken: fail };
+  const base = { values: {}, rng: createRng(1), signal, fail, reportGeneratorError: fail };
   const context = Object.defineProperty(base, 'leaving', { get: () => reason }) as unknown as EndpointContext;
   const watching = new PlaybackSession(audience, { context, captured: {}, cookies: null });
   const leave = (): void => {

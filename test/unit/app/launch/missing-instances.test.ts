@@ -66,7 +66,7 @@ it('reports while the instances still exist and again at the end, but not after 
     watchInstanceJoins({
       node: { status: () => status } as unknown as NodeProcess,
       server: { port: 4002, counters: () => bundle } as unknown as BundleServer,
-      parts: [{ cloud: 'openstack', order: { orderId: 'openstack-0' } }] as unknown as readonly FleetPart[],
+      parts: [{ cloud: 'openstack', request: { orderId: 'openstack-0' } }] as unknown as readonly FleetPart[],
       instances: [{ id: '7f', orderId: 'openstack-0' }] as unknown as readonly Instance[],
       host: 'h',
       meshPort: 4001,

@@ -42,7 +42,7 @@ function startRun(made: Partial<ManagedNodes>) {
   const exited = Promise.withResolvers<NodeExit>();
   const node = {
     putBundle: () => 'h',
-    order() {},
+    submitCommand() {},
     signal: (...[mode, why]: Parameters<typeof exitOfSignal>) => exited.resolve(exitOfSignal(mode, why)),
     status: () => ({ phase: 'running' }),
     report: () => null,

@@ -23,7 +23,7 @@ function connected() {
   const options = optionsSchema.parse({ server: 'h323:127.0.0.1', call: 'echo', media: { video: 'video-150k' } });
   const offers = createOffers(options, h323StreamsOf(options));
   const group = { options, offers, series: { unexpected: (kind: string) => unexpected.push(kind) }, media: { admitTarget: vi.fn() } };
-  const media = { agree: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn() };
+  const media = { applyNegotiated: vi.fn<CallStreams['applyNegotiated']>(() => null), start: vi.fn() };
   const call = { direction: 'out', channels: vi.fn(), isPaused: vi.fn() };
   let emit!: StackListener;
   const line = new H323CallAdapter(group as unknown as H323CallGroup, media as unknown as CallStreams, 0, null, (onEvent) => {
@@ -51,7 +51,7 @@ it.each([true, false])('audio is still expected when its channels close, unless 
   const { have: setChannels, media } = connected();
   setChannels(AUDIO);
   setChannels([], isPaused);
-  expect(media.agree.mock.lastCall?.[0]).toMatchObject([{ kind: 'audio', isReceiving: !isPaused }]);
+  expect(media.applyNegotiated.mock.lastCall?.[0]).toMatchObject([{ kind: 'audio', isReceiving: !isPaused }]);
 });
 
 it.each([

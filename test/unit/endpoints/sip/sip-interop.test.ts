@@ -159,12 +159,12 @@ describe('a phone whose registrar is down', () => {
     } as unknown as SipGroup;
     const context = {
       values: {},
-      lifeIndex: 0,
+      sessionIndex: 0,
       dueMs: hand.nowMs(),
       rng: createRng(1),
       signal: new AbortController().signal,
       fail() {},
-      broken() {},
+      reportGeneratorError() {},
     } as unknown as EndpointContext;
     const phone = new SipPhone(group, context);
     await phone.open(null);

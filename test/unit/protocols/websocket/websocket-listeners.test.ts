@@ -52,7 +52,16 @@ function createFixture(behavior: object) {
   const group = { ...createSocketGroup(options, { recorder, clock, link, admitTarget() {} }), connect };
   const causes: string[] = [];
   const fail = (cause: string): void => void causes.push(cause);
-  const context = { values: {}, rng: { float: () => 0.5 }, leaving: null, graceMs: 0, runStartMs: 0, fail, broken: fail, joined() {} };
+  const context = {
+    values: {},
+    rng: { float: () => 0.5 },
+    leaving: null,
+    graceMs: 0,
+    runStartMs: 0,
+    fail,
+    reportGeneratorError: fail,
+    joined() {},
+  };
   const people: ReconnectingSocket[] = [];
   const tell = (line: number, text: string): void => lines[line]?.listener.onMessage(Buffer.from(text), clock.nowMs());
   return {

@@ -53,7 +53,7 @@ export class SenderFleet {
   constructor(ticket: Ticket, recording: WindowRecording) {
     this.#ticket = ticket;
     this.#recording = recording;
-    const config = { self: 'fleet', founder: founderOf(ticket), timing: timingFor(ticket), randomSeed: 1, verifyOrder: () => true };
+    const config = { self: 'fleet', founder: founderOf(ticket), timing: timingFor(ticket), randomSeed: 1, verifyCommand: () => true };
     this.state = createNode(config as unknown as NodeConfig, clock.nowMs());
   }
 
