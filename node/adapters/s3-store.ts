@@ -67,6 +67,21 @@ const PROBE_KEY = 'quilt-probe';
 const PROBE_BYTES = 256 * 1024;
 const CHECK_MS_MAX = 20_000;
 
+/** Returns a failure if the stored object is missing or differs from the uploaded file, and otherwise null. */
+function verifyUpload(
+  key: string,
+  hashed: HashedFile,
+  remote: ArtifactInfo | null,
+  context: S3ProblemContext,
+): StoreResult<PutReceipt> | null {
+  if (remote === null) {
+    const message = `${key}: the store accepted the upload but reports that the object does not exist`;
+    return storeFailure('store-fault', message, s3HintFor('store-fault', context));
+  }
+  if (remote.sizeBytes === hashed.sizeBytes && remote.sha256 === hashed.sha256) return null;
+  return storeFailure('corrupt', `${key}: the store has ${remote.sizeBytes} bytes, hash ${remote.sha256}`, s3HintFor('corrupt', context));
+}
+
 export function createS3Store(init: S3StoreInit): ArtifactStore {
   const { bucket, prefix, environment } = init;
   const endpoint = environment('AWS_ENDPOINT_URL_S3') ?? environment('AWS_ENDPOINT_URL') ?? null;
@@ -126,20 +141,8 @@ export function createS3Store(init: S3StoreInit): ArtifactStore {
         note: onNote ?? (() => {}),
         concurrentParts: init.concurrentParts ?? CONCURRENT_PARTS,
       });
-      const remote = await head(key, signal);
-      if (remote === null)
-        return storeFailure(
-          'store-fault',
-          `${key}: the store accepted the upload but reports that the object does not exist`,
-          s3HintFor('store-fault', problemContext(key)),
-        );
-      if (remote.sizeBytes !== hashed.sizeBytes || remote.sha256 !== hashed.sha256) {
-        return storeFailure(
-          'corrupt',
-          `${key}: the store has ${remote.sizeBytes} bytes, hash ${remote.sha256}`,
-          s3HintFor('corrupt', problemContext(key)),
-        );
-      }
+      const mismatch = verifyUpload(key, hashed, await head(key, signal), problemContext(key));
+      if (mismatch !== null) return mismatch;
       return storeOk({ key, ...hashed, resumedBytes });
     });
 

@@ -66,8 +66,8 @@ export async function launchCommittee(
   const open = launched.ok ? launched.value.open : undefined;
   if (open === undefined) return launched;
   open.cancel();
-  const answered = await Promise.race([open.completed, launching.abandoned]);
-  return answered === null ? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts))) : ok(answered);
+  const delivered = await Promise.race([open.completed, launching.abandoned]);
+  return delivered === null ? fail(INTERRUPTED, ...unconfirmedTeardown(fleetRecordOf(parts))) : ok(delivered);
 }
 
 /**
@@ -120,8 +120,8 @@ function shortfallCheck(
     const byRequest = Map.groupBy(instances, ({ orderId }) => orderId);
     const present = load.map((request, index) => ({ ...request, count: byRequest.get(parts[index]?.request.orderId ?? '')?.length ?? 0 }));
     if (instanceCountOf(present) < minNodes) return `needs ${minNodes} that generate load`;
-    const misfit = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present) : null;
-    return misfit === null ? null : `they do not suffice: ${misfit}`;
+    const shortfall = instanceCountOf(present) < instanceCountOf(load) ? capacityShortfall(prepared.plan, present) : null;
+    return shortfall === null ? null : `they do not suffice: ${shortfall}`;
   };
 }
 
@@ -138,15 +138,20 @@ async function watchShortfall(
     return `run ${record.runId} got ${instances.length} instances but ${shortfall}`;
   // A run can start without a redundant seed.
   const loadRequestIds = new Set(parts.slice(0, loadOf(plan.requests).length).map(({ request }) => request.orderId));
-  const ofLoad = instances.filter(({ orderId }) => loadRequestIds.has(orderId));
+  const loadInstances = instances.filter(({ orderId }) => loadRequestIds.has(orderId));
   return watchTerminations({
     ...plan.clouds.fleet,
     record,
-    instances: ofLoad,
+    instances: loadInstances,
     suffice: (remaining) => shortfallOf(remaining) === null,
     isForming,
     confirm,
   });
+}
+
+function printStarting({ record, instances, open }: Fleet): void {
+  const status = open === undefined ? `${instances.length} instances are starting` : 'continuing while launch requests are still pending';
+  err(`${status}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
 }
 
 export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, server, earlier }: FleetRunOptions): Promise<void> {
@@ -163,10 +168,8 @@ export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, 
   if (!launched.ok) return abandonLaunch(seed, launched.problems);
   launching.release();
   const { record, open } = launched.value;
-  const answered = open?.completed ?? Promise.resolve(launched.value);
-  const starting =
-    open === undefined ? `${launched.value.instances.length} instances are starting` : 'continuing while launch requests are still pending';
-  err(`${starting}; if this process dies, clean up with: quilt-swarm reap ${record.runId}`);
+  const delivered = open?.completed ?? Promise.resolve(launched.value);
+  printStarting(launched.value);
   const { node } = seed;
   const committee = earlier?.launched?.machines;
   const observer = committee === undefined ? null : observeRun({ seed, fleet: clouds.fleet, record, committee, flags, runFolder });
@@ -205,7 +208,7 @@ export async function runOnFleet(plan: LaunchContext, { seed, parts, launching, 
     watch(print, giveUp) {
       observer?.watch(print, giveUp);
       void watchTakeover(print);
-      void answered.then(async (fleet) => {
+      void delivered.then(async (fleet) => {
         const message = await watchInstances(fleet, print);
         if (message === null) return;
         cannotStart = true;

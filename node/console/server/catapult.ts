@@ -100,6 +100,13 @@ const dropPositionBeyond = (text: string) => {
   return (problem: ProblemView): ProblemView => ((problem.line ?? 0) > lines ? { ...problem, line: null, column: null } : problem);
 };
 
+/** Returns the problems that prevent a start: those of the plan, or else a cost that the user has not accepted. */
+function startProblems({ problems, cost }: InstancesPlan, agreedUsd: StartRequest['agreedUsd']): Problem[] {
+  if (problems.length > 0) return problems.map(({ code, message, hint }) => ({ code: code as Problem['code'], message, hint: hint ?? '' }));
+  const costProblem = cost === null ? null : checkAcceptedCost(cost, agreedUsd);
+  return costProblem === null ? [] : [costProblem];
+}
+
 export function createCatapult(folder: string): Catapult {
   const root = realpathSync(folder);
   const files = createScenarioFolder(root);
@@ -129,11 +136,8 @@ export function createCatapult(folder: string): Catapult {
     if (run.isRunning()) return fail(BUSY);
     const checked = await preflight(request, beyond);
     if (!checked.ok) return checked;
-    const { problems, cost } = checked.value;
-    if (problems.length > 0)
-      return fail(...problems.map(({ code, message, hint }) => ({ code: code as Problem['code'], message, hint: hint ?? '' })));
-    const refused = cost === null ? null : checkAcceptedCost(cost, request.agreedUsd);
-    if (refused !== null) return fail(refused);
+    const obstacles = startProblems(checked.value, request.agreedUsd);
+    if (obstacles.length > 0) return fail(...obstacles);
     // Another request may have started a run in the meantime.
     if (run.isRunning()) return fail(BUSY);
     const [verb = 'run', ...rest] = all;

@@ -64,6 +64,9 @@ export interface SippProcessInit {
 const UNEXPECTED_RESPONSE = /received 'SIP\/2\.0 (\d{3} ?[^'\r]*)/;
 const STDERR_BYTES_MAX = 1_000_000;
 
+const startFailure = (error: Error): SippExitError =>
+  classifySippExit(notStarted(error), { isQuitRequested: false, failedCalls: 0, error: '' }) as SippExitError;
+
 export function startSipp(init: SippProcessInit): SippProcess {
   const { options, recorder, trace } = init.group;
   let response: string | null = null;
@@ -139,10 +142,7 @@ export function startSipp(init: SippProcessInit): SippProcess {
     return isKilled ? null : classifySippExit(end, { isQuitRequested: isFinishing, failedCalls, error });
   };
   const ended = runProcess()
-    .catch(
-      (error: Error): SippExitError =>
-        classifySippExit(notStarted(error), { isQuitRequested: false, failedCalls: 0, error: '' }) as SippExitError,
-    )
+    .catch(startFailure)
     .finally(() => {
       statistics.close();
       files?.close();
