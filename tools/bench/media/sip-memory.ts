@@ -31,7 +31,7 @@ async function residentBytes(
   const echo = lab.baseline('echo', 'peer', [HOST, ECHO_PORT, 1]);
   await echo.line();
   const uas = await startUas(lab, UAS_PORT, ECHO_PORT);
-  const nodeFlags = ['--expose-gc', '--import', `${root}tools/bench/media/collect-garbage.ts`];
+  const nodeFlags = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
   const init = { calls, uasPort: UAS_PORT, mediaPorts: [ECHO_PORT], rampS, audio: 'audio-80k', localPorts, nodeFlags } as const;
   const program = await startSipWorker(lab, init);
   await sleep(rampS * 1000 + holdMs);

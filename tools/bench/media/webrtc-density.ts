@@ -40,7 +40,7 @@ const ours = (what: string, { count, packetsPerS }: typeof ECHOED, seconds: numb
 
 const library = (seconds: number): Promise<number> =>
   withJanus(async (lab, { url }) => {
-    const program = lab.start('generator', process.execPath, [`${root}tools/bench/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
+    const program = lab.start('generator', process.execPath, [`${root}tools/bench/media/webrtc/library-echo.ts`, url, LIBRARY_COUNT]);
     const sample = async () => {
       program.child.stdin?.write('\n');
       return { received: Number(await program.line()), cpuSeconds: program.cpuSeconds(), atS: performance.now() / 1000 };

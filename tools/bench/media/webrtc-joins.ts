@@ -33,7 +33,7 @@ const joinsPerCoreSecond = (seconds: number): Promise<number> =>
 
 const residentBytes = (count: number): Promise<number> =>
   withJanus(async (lab, janus) => {
-    const flags = ['--expose-gc', '--import', `${root}tools/bench/media/collect-garbage.ts`];
+    const flags = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
     const worker = await startParticipants(lab, janus, { people: groupOf(count, count / PER_S, behaviorAt(janus.url)) }, flags);
     const connected = (await measureDeltas(worker, count / PER_S + 4)).tally.count('webrtc_join');
     if (connected !== count) throw new Error(`${connected} of ${count} have connected`);

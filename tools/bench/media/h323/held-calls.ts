@@ -34,7 +34,7 @@ export async function holdCalls(lab: BenchHarness, { type, calls, video, seconds
   const worker = await startLoadedWorker(lab, {
     scenarioText: JSON.stringify({ name: 'bench-calls', groups: { rooms: { type, load, behavior } } }),
     targets: [`${HOST}:*`],
-    nodeFlags: ['--expose-gc', '--import', `${root}tools/bench/media/collect-garbage.ts`],
+    nodeFlags: ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`],
   });
   await sleep(seconds * 1000 + SETTLE_MS);
   const { tally, cpuSeconds, elapsedMs } = await measureDeltas(worker, seconds);

@@ -10,7 +10,7 @@ export const PORT = 9_310;
 export const CONNECTIONS_PER_PROCESS = 19_500;
 const COLLECT_MS = 3_000;
 const JOIN_MS_MAX = 180_000;
-const GARBAGE_FLAGS = ['--expose-gc', '--import', `${root}tools/bench/media/collect-garbage.ts`];
+const GARBAGE_FLAGS = ['--expose-gc', '--import', `${root}tools/bench/media/harness/collect-garbage.ts`];
 
 export interface AudienceInit {
   readonly viewers: number;
@@ -112,7 +112,7 @@ export async function holdByWs(
   seconds: number,
 ): Promise<Audience> {
   const server = await startWebcast(lab, 1, everyMs, everyMs);
-  const script = `${root}tools/bench/websocket/ws-client.ts`;
+  const script = `${root}tools/bench/web/websocket/ws-client.ts`;
   const client = lab.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
   if ((await client.line(120_000)) !== 'up') throw new Error('the ws client failed to connect');
   for (let second = 0; second < settleS; second++) await client.line();
