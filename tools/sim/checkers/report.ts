@@ -27,6 +27,8 @@ const WINDOW_BLUR_MS = 2000;
 const MISSING_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing', 'load-short', 'some-load-short']);
 /** Reason codes that are allowed in a run that delivered everything. */
 const PLAIN_CODES: ReadonlySet<string> = new Set(['no-thresholds', 'teardown-failed', 'some-load-missing']);
+/** Reason codes whose message must match MISSING_TEXT. */
+const MISSING_TEXT_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing']);
 const MISSING_TEXT = /([\d.]+) % of the planned load of (\S+) \(up to [\d,]+ endpoints?, ([\d,]+) seconds?\)/g;
 /**
  * Simulated clocks drift 25 times as fast as the program assumes, so their windows leave gaps of up to 0.2 s. That can
@@ -63,10 +65,17 @@ function doubtfulMs({ plannedLevels, known }: GroupGroundTruth): number {
   return count * STEP_MS;
 }
 
+/** Parses a reason for missing load. Throws if it was reworded, because the checks would otherwise pass without any data. */
+function parseMissing(message: string): RegExpExecArray[] {
+  const matches = [...message.matchAll(MISSING_TEXT)];
+  if (matches.length === 0) throw new Error(`MISSING_TEXT in tools/sim/checkers/report.ts does not match the reason: ${message}`);
+  return matches;
+}
+
 /** Extracts the missing load from the verdict's reasons. */
 function reportedMissing({ reasons }: Summary['verdict']): { group: string; seconds: number }[] {
-  const text = reasons.map(({ message }) => message).join('\n');
-  return [...text.matchAll(MISSING_TEXT)]
+  return reasons
+    .flatMap(({ code, message }) => (MISSING_TEXT_CODES.has(code) ? parseMissing(message) : [...message.matchAll(MISSING_TEXT)]))
     .filter(([, percent]) => Number(percent) >= DRIFT_PERCENT)
     .map(([, , group = '', seconds = '']) => ({ group, seconds: Number(seconds.replaceAll(',', '')) }));
 }
