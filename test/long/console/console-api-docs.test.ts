@@ -38,7 +38,7 @@ interface Ended {
   readonly err: string;
 }
 
-/** Ends what does not end by itself. */
+/** Runs a program, and kills it if it does not exit in time. */
 function run(program: string, args: readonly string[]): Promise<Ended> {
   const child = spawn(program, args, {
     cwd: kit.folder,

@@ -1,6 +1,8 @@
-// echo HOST PORT PORTS: sends every UDP packet on PORTS sockets back to where it came from: the cheapest peer that a media generator can have. Beside that it is a ruler from
-// outside: for PCMU packets (payload type 0) it measures how far each was behind its stream's own schedule, by the kernel's receive time and the RTP timestamp,
-// the stream's earliest packet since the last report being on time. A line on stdin asks for a report since the last one; the end of stdin ends the program.
+// Usage: echo HOST PORT PORTS
+// Echoes every UDP packet on PORTS sockets, as the cheapest possible peer for a media generator. It also measures the
+// lateness of PCMU packets (payload type 0) independently of the generator, from the kernel's receive time and the RTP
+// timestamp. The earliest packet of each stream since the last report counts as on time. A line on stdin requests a
+// report for the time since the previous one, and the program exits when stdin closes.
 
 #include "rtp.h"
 #include <linux/sock_diag.h>
@@ -9,9 +11,9 @@
 enum { TABLE = 1 << 17, BUCKETS = 10000, BUCKETS_PER_MS = 10, TICKS_PER_MS = 8, HEADER_BYTES = 12 };
 
 struct stream {
-  uint64_t key; // 0: free
+  uint64_t key; // 0 marks a free slot.
   uint32_t first_timestamp;
-  double earliest_ms; // arrival less RTP time
+  double earliest_ms; // Minimum of the arrival time minus the RTP time.
 };
 
 static struct stream streams[TABLE];
@@ -50,12 +52,12 @@ static void measure(const uint8_t *packet, const struct sockaddr_in *from, const
   measured++;
 }
 
-/** Upper edge of the bucket below which `share` of the packets are. */
-static double quantile_ms(double share) {
+/** Returns the upper edge of the bucket that contains the given quantile of lateness. */
+static double quantile_ms(double quantile) {
   long seen = 0;
   for (int i = 0; i < BUCKETS; i++) {
     seen += lateness[i];
-    if (seen > 0 && seen >= share * measured) return (double)(i + 1) / BUCKETS_PER_MS;
+    if (seen > 0 && seen >= quantile * measured) return (double)(i + 1) / BUCKETS_PER_MS;
   }
   return 0;
 }
@@ -71,14 +73,14 @@ static void serve(int fd) {
     struct cmsghdr *stamp = CMSG_FIRSTHDR(&messages[i].msg_hdr);
     vectors[i].iov_len = messages[i].msg_len;
     bytes_received += messages[i].msg_len;
-    // Second byte 0: payload type 0 without marker; a stream's first packet may carry one and is left out.
+    // A second byte of 0 means payload type 0 without the marker bit. A stream's first packet may have it set, and is then skipped.
     if (stamp && messages[i].msg_len >= HEADER_BYTES && bytes[i][0] >> 6 == 2 && bytes[i][1] == 0) measure(bytes[i], &peers[i], (void *)CMSG_DATA(stamp));
     messages[i].msg_hdr.msg_controllen = 0;
   }
   if (count > 0) packets += count;
   for (int done = 0; done < count;) {
     int n = sendmmsg(fd, messages + done, count - done, 0);
-    if (n < 0) refused++; // That one packet; the next may go.
+    if (n < 0) refused++; // Only this packet failed; continue with the next.
     done += n < 0 ? 1 : n;
   }
 }

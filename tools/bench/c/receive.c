@@ -1,6 +1,8 @@
-// receive HOST PORT PORTS IDLE_SECONDS GATHER_US: reads what comes in to PORTS sockets and only counts. GATHER_US is how long it lets packets gather between two looks,
-// so that batches are fuller; 0 reads each as soon as it comes. At SIGTERM, or after IDLE_SECONDS without a packet, one line: packets, CPU seconds, and how many
-// the kernel dropped because a buffer was full. Says "ready" first, so that nobody sends too early.
+// Usage: receive HOST PORT PORTS IDLE_SECONDS GATHER_US
+// Counts the packets that arrive on PORTS sockets. GATHER_US is a delay before each read, so that batches are fuller; 0
+// reads immediately. Prints "ready" once the sockets are bound. On SIGTERM, or after IDLE_SECONDS without a packet,
+// prints one line with the packet count, the CPU seconds, and the number of packets that the kernel dropped because a
+// buffer was full.
 
 #include "rtp.h"
 #include <linux/sock_diag.h>
@@ -21,7 +23,7 @@ static uint32_t drops(int fd) {
 
 int main(int argc, char **argv) {
   die_with_parent();
-  // Without SA_RESTART: the signal has to end the call that waits.
+  // SA_RESTART is not set, because the signal must interrupt the blocking call.
   sigaction(SIGTERM, &(struct sigaction){.sa_handler = on_signal}, NULL);
   long port = number(argc, argv, 2), ports = number(argc, argv, 3), idle_seconds = number(argc, argv, 4), gather_us = number(argc, argv, 5);
   int poller = epoll_create1(0);

@@ -1,5 +1,6 @@
-// What the three C baselines share: arguments, sockets, CPU time. Plain C for Linux, no library beside libc. Each program is what one would write who wants the
-// system call's own speed and nothing else: batches of 64 through sendmmsg and recvmmsg, memory laid out once, no statistics.
+// Helpers for the three C baselines: arguments, sockets and CPU time. They need only Linux and libc. The baselines
+// measure the raw speed of the system calls, so they use batches of 64 with sendmmsg and recvmmsg, allocate memory
+// once, and keep no statistics.
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -23,7 +24,7 @@ static void die(const char *what) {
   exit(1);
 }
 
-/** Must not outlive the benchmark, however that ends. */
+/** Ensures that this process does not outlive the benchmark, even if the benchmark is killed. */
 static void die_with_parent(void) {
   if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) die("prctl");
 }
@@ -42,7 +43,7 @@ static struct sockaddr_in address(const char *host, int port) {
   return result;
 }
 
-/** Port 0: any. Buffers as big as the machine allows; beyond rmem_max where the user may. */
+/** Binds a UDP socket (port 0 selects any port) with large buffers, which exceed rmem_max if the user is privileged. */
 static int udp_socket(const char *host, int port) {
   int fd = socket(AF_INET, SOCK_DGRAM, 0);
   int bytes = BUFFER_BYTES;

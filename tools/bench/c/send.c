@@ -1,6 +1,8 @@
-// send HOST SOURCE_PORT PORT PORTS STREAMS SECONDS RATE: RTP packets of 172 bytes (20 ms of PCMU) of STREAMS streams in turn, SSRCs 1 to STREAMS, stream i to
-// PORT + i % PORTS, sequence numbers and timestamps advancing as RFC 3550 says; RATE packets a second in all, 0 = as fast as it goes. SOURCE_PORT 0: any.
-// At the end, or at SIGTERM, one line: packets and CPU seconds.
+// Usage: send HOST SOURCE_PORT PORT PORTS STREAMS SECONDS RATE
+// Sends RTP packets of 172 bytes (20 ms of PCMU) round-robin over STREAMS streams with SSRCs 1 to STREAMS. Stream i
+// goes to PORT + i % PORTS, and sequence numbers and timestamps follow RFC 3550. RATE is the total in packets per
+// second (0 is unlimited), and SOURCE_PORT 0 selects any port. At the end, or on SIGTERM, prints one line with the
+// packet count and the CPU seconds.
 
 #include "rtp.h"
 
@@ -16,7 +18,7 @@ static void put_header(uint8_t *packet, uint16_t sequence, uint32_t timestamp) {
   memcpy(packet + 4, &timestamp_be, 4);
 }
 
-/** Sleeps until the packet with this number is due; at most once a millisecond, so that batches form. */
+/** Sleeps until the next packet is due. Waits of less than a millisecond are skipped, so that batches form. */
 static void pace(double start, double rate, long sent) {
   double due = start + sent / rate;
   if (due - seconds(CLOCK_MONOTONIC) < 0.001) return;

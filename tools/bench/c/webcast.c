@@ -1,6 +1,9 @@
-// webcast PORT PROCESSES CONNECTIONS MESSAGE_MS PING_MS: a WebSocket server on 127.0.0.1 that costs as little as one can. PROCESSES share the port, each with at most
-// CONNECTIONS. What a client says, every connection hears; with MESSAGE_MS each also gets a message of 200 bytes that often, and with PING_MS a ping, all spread
-// evenly. Says "ready", then a line of JSON a second with its counts. Clients' frames are taken to come whole, which those of a few hundred bytes do here.
+// Usage: webcast PORT PROCESSES CONNECTIONS MESSAGE_MS PING_MS
+// A minimal-cost WebSocket server on 127.0.0.1. PROCESSES processes share the port, each with at most CONNECTIONS
+// connections, and every client message is broadcast to all connections. Each connection also receives a 200-byte
+// message every MESSAGE_MS and a ping every PING_MS (0 disables either), spread evenly over the interval. Prints
+// "ready", and then its counters as one line of JSON per second. Client frames are assumed to arrive whole, which holds
+// for a few hundred bytes on loopback.
 
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -27,8 +30,8 @@ static struct counts *counts;
 static int pipes[PROCESSES_MAX][2];
 static long processes;
 
-static int connections[FD_MAX], place_of[FD_MAX], connection_count;
-/** Connections, those that have not said what they want included. */
+static int connections[FD_MAX], index_of[FD_MAX], connection_count;
+/** Number of connections, including those that have not sent their upgrade request yet. */
 static long held;
 static uint8_t is_open[FD_MAX];
 
@@ -40,8 +43,8 @@ static double now_ms(void) {
   return t.tv_sec * 1e3 + t.tv_nsec / 1e6;
 }
 
-static uint32_t turned(uint32_t x, int by) { return x << by | x >> (32 - by); }
-/** Of less than 120 bytes. */
+static uint32_t rotate_left(uint32_t x, int by) { return x << by | x >> (32 - by); }
+/** The input must be shorter than 120 bytes. */
 static void sha1(const char *text, size_t length, uint8_t out[20]) {
   uint8_t bytes[128] = {0};
   size_t blocks = length < 56 ? 1 : 2;
@@ -52,12 +55,12 @@ static void sha1(const char *text, size_t length, uint8_t out[20]) {
   for (size_t block = 0; block < blocks; block++) {
     uint32_t w[80], a = h[0], b = h[1], c = h[2], d = h[3], e = h[4];
     for (int i = 0; i < 16; i++) w[i] = ntohl(*(uint32_t *)(bytes + block * 64 + i * 4));
-    for (int i = 16; i < 80; i++) w[i] = turned(w[i - 3] ^ w[i - 8] ^ w[i - 14] ^ w[i - 16], 1);
+    for (int i = 16; i < 80; i++) w[i] = rotate_left(w[i - 3] ^ w[i - 8] ^ w[i - 14] ^ w[i - 16], 1);
     for (int i = 0; i < 80; i++) {
       uint32_t f = i < 20 ? (b & c) | (~b & d) : i >= 40 && i < 60 ? (b & c) | (b & d) | (c & d) : b ^ c ^ d;
       uint32_t k = i < 20 ? 0x5a827999 : i < 40 ? 0x6ed9eba1 : i < 60 ? 0x8f1bbcdc : 0xca62c1d6;
-      uint32_t next = turned(a, 5) + f + e + k + w[i];
-      e = d, d = c, c = turned(b, 30), b = a, a = next;
+      uint32_t next = rotate_left(a, 5) + f + e + k + w[i];
+      e = d, d = c, c = rotate_left(b, 30), b = a, a = next;
     }
     h[0] += a, h[1] += b, h[2] += c, h[3] += d, h[4] += e;
   }
@@ -79,8 +82,8 @@ static void base64(const uint8_t in[20], char out[29]) {
 static void drop(int fd) {
   if (is_open[fd]) {
     int last = connections[--connection_count];
-    connections[place_of[fd]] = last;
-    place_of[last] = place_of[fd];
+    connections[index_of[fd]] = last;
+    index_of[last] = index_of[fd];
     add(&counts->open, -1);
   }
   is_open[fd] = 0;
@@ -102,7 +105,7 @@ static size_t text_frame(uint8_t *frame, const void *text, size_t length) {
   return head + length;
 }
 
-/** To everybody here; the other processes get it by their pipes. */
+/** Sends a record to all connections of this process. The other processes receive it through their pipes. */
 static void broadcast(const uint8_t record[RECORD_BYTES]) {
   uint8_t frame[RECORD_BYTES + 4];
   size_t length = text_frame(frame, record + 2, record[0] << 8 | record[1]);
@@ -113,21 +116,21 @@ static void broadcast(const uint8_t record[RECORD_BYTES]) {
 }
 
 static void upgrade(int fd, char *head) {
-  char *key = strcasestr(head, "sec-websocket-key:"), joined[128], accept[29], answer[256];
+  char *key = strcasestr(head, "sec-websocket-key:"), joined[128], accept[29], response[256];
   uint8_t digest[20];
   if (key == NULL || sscanf(key + 18, " %60[^\r\n ]", joined) != 1) return drop(fd);
   strcat(joined, "258EAFA5-E914-47DA-95CA-C5AB0DC85B11");
   sha1(joined, strlen(joined), digest);
   base64(digest, accept);
-  int length = sprintf(answer, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n", accept);
-  if (send(fd, answer, length, MSG_NOSIGNAL) != length) return drop(fd);
+  int length = sprintf(response, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n", accept);
+  if (send(fd, response, length, MSG_NOSIGNAL) != length) return drop(fd);
   is_open[fd] = 1;
-  place_of[fd] = connection_count;
+  index_of[fd] = connection_count;
   connections[connection_count++] = fd;
   add(&counts->open, 1);
 }
 
-static void heard(int fd, uint8_t *bytes, ssize_t length) {
+static void handle_frames(int fd, uint8_t *bytes, ssize_t length) {
   for (ssize_t at = 0; at + 6 <= length;) {
     int opcode = bytes[at] & 15;
     size_t size = bytes[at + 1] & 127, head = 6;
@@ -150,7 +153,7 @@ static void heard(int fd, uint8_t *bytes, ssize_t length) {
   }
 }
 
-/** Sends `frame` to as many, one after the other, as are due since the last call; stops at the end of a round, with `next` at 0. */
+/** Sends `frame` round-robin to the connections that are due since the last call. At the end of a round, resets `next` to 0 and returns. */
 static void spread(double *due, int *next, double period_ms, double passed_ms, const void *frame, size_t length, long *count) {
   if (period_ms <= 0) return;
   for (*due += connection_count * passed_ms / period_ms; *due >= 1 && connection_count > 0; (*due)--) {
@@ -196,21 +199,22 @@ static void serve(int listener, int own_pipe, long connections_max, double messa
         if (length <= 0) {
           add(&counts->lost, is_open[fd]);
           drop(fd);
-        } else if (is_open[fd]) heard(fd, bytes, length);
+        } else if (is_open[fd]) handle_frames(fd, bytes, length);
         else {
           bytes[length < HEAD_BYTES_MAX ? length : HEAD_BYTES_MAX] = 0;
           upgrade(fd, (char *)bytes);
         }
       }
     }
-    // The others take who comes now.
+    // A full process stops listening, so that the other processes accept new connections.
     if (is_listening != (held < connections_max)) {
       is_listening = held < connections_max;
       wanted = (struct epoll_event){.events = EPOLLIN | EPOLLEXCLUSIVE, .data.fd = listener};
       epoll_ctl(poller, is_listening ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, listener, &wanted);
     }
     double now = now_ms();
-    // One message a round, the same for all. Its time is a little ahead of the run's: what was sent before a listener came is history, and costs it less.
+    // All connections get the same message in a round. Its timestamp is slightly ahead of the run's clock, because a
+    // listener treats messages from before it joined as history, which is cheaper to process.
     int before = message_next;
     if (before == 0) {
       int head = snprintf(text, sizeof text, "{\"id\":\"server-%d.%ld\",\"at\":%.0f,\"body\":\"", getpid(), number, now - began);

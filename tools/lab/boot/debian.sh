@@ -1,6 +1,7 @@
 #!/bin/sh
-# Makes a small Debian: debian.sh FOLDER SUITE MIRROR PACKAGE,PACKAGE. Its packages are unpacked and not installed: without
-# their scripts it takes seconds of a core instead of minutes.
+# Usage: debian.sh FOLDER SUITE MIRROR PACKAGE,PACKAGE
+# Creates a minimal Debian tree. The packages are only unpacked: skipping their install scripts reduces the CPU time
+# from minutes to seconds.
 set -eu
 folder=$1 suite=$2 mirror=$3 packages=$4
 

@@ -1,5 +1,5 @@
 // `npm run test:boot`: builds the Debian base image if necessary, and runs the boot tests in an isolated network
-// namespace. If the prerequisites are missing, it says so and exits with 0, or with 1 under --required. `--kills N`
+// namespace. If the prerequisites are missing, it lists them and exits with 0, or with 1 under --required. `--kills N`
 // also kills a launcher at N random moments, and `--suite trixie` boots Debian 13 instead of 12.
 
 import { spawnSync } from 'node:child_process';

@@ -1,5 +1,5 @@
 // `npm run test:openstack`: starts a real OpenStack on loopback (openstack.sh), runs its tests, and always stops it
-// afterward. If the Debian packages are not installed, it says so and exits with 0, or with 1 under --required.
+// afterward. If the Debian packages are not installed, it lists them and exits with 0, or with 1 under --required.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
