@@ -75,8 +75,8 @@ describe('a scenario', () => {
   it('reports whether it places calls, and how many injection fields it uses', () => {
     const needs = (text: string): unknown => sippRequirementsOf(Buffer.from(`<scenario><nop/>${text}</scenario>`));
     const calling = '<!-- <recv request="BYE"/> --><send>INVITE sip:[field0]@h [field2] [field7 file="b.csv"]</send><recv request="BYE"/>';
-    expect(needs(calling)).toMatchObject({ value: { isWaiting: false, fields: 3 } });
-    expect(needs('<recv crlf="true" request="INVITE"></recv><send>200</send>')).toMatchObject({ value: { isWaiting: true, fields: 0 } });
+    expect(needs(calling)).toMatchObject({ value: { isServer: false, fields: 3 } });
+    expect(needs('<recv crlf="true" request="INVITE"></recv><send>200</send>')).toMatchObject({ value: { isServer: true, fields: 0 } });
   });
 
   it('may contain a bare ampersand and comments; other files are rejected', () => {

@@ -109,7 +109,7 @@ describe('a registration', () => {
     const { told } = await call('room');
     await lab.clock.advance(3_000);
     expect(lab.all('registrationRequest')).toEqual(Array(3).fill(lab.last('registrationRequest')));
-    expect([...events, ...told]).toMatchObject([{ cause: 'timeout', isPassing: true, responseMs: 3_000 }, withDetail('RRQ')]);
+    expect([...events, ...told]).toMatchObject([{ cause: 'timeout', isTransient: true, responseMs: 3_000 }, withDetail('RRQ')]);
     await lab.gatekeeper();
     client.refresh();
     await lab.settle();

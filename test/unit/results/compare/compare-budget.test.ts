@@ -34,10 +34,10 @@ const states = (texts: readonly string[], changes: Partial<BudgetsInit> = {}) =>
 
 describe('budget syntax', () => {
   it.each<[string, object]>([
-    ['http_req_duration: p(95)<+10%', { metric: 'http_req_duration', isMost: true, change: 0.1, isPercent: true }],
+    ['http_req_duration: p(95)<+10%', { metric: 'http_req_duration', isUpperLimit: true, change: 0.1, isPercent: true }],
     ['http_req_duration{name:"log in: now"} p95 <= +50ms', { tags: { name: 'log in: now' }, change: 50, isPercent: false }],
-    ['http_req_duration: p(95)<10%', { isMost: true, change: 0.1 }],
-    ['checks: rate>-1%', { isMost: false, change: -0.01 }],
+    ['http_req_duration: p(95)<10%', { isUpperLimit: true, change: 0.1 }],
+    ['checks: rate>-1%', { isUpperLimit: false, change: -0.01 }],
   ])('%s', (text, parts) => expect(parseBudget(text)).toMatchObject({ ok: true, value: parts }));
 
   it.each([
