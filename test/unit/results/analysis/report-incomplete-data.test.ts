@@ -73,7 +73,7 @@ it('rebuilds a run whose coordinator was killed from the data of its nodes', asy
   expect(summary).toMatchObject({ integrity: { windows: 2 * SECONDS, duplicates: 0 }, verdict: { exit: 'quorumLost' } });
   expect(summary.thresholds).toHaveLength(facts.thresholds.length);
   expect(words).toContain('the windows of a, b,');
-  expect(words).not.toContain('alone');
+  expect(words).not.toContain('only the measurements of');
   expect((await read(place)).words).toMatch(/unknown whether 50.*only the data that a had/s);
 });
 

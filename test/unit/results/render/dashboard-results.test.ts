@@ -90,7 +90,7 @@ describe('the live view', () => {
     [80, 23],
     [120, 59],
   ])('at %i columns and %i rows', async (columns, rows) => {
-    await expect(`${draw(columns, rows).join('\n')}\n`).toMatchFileSnapshot(`../golden/summary/board-results-${columns}x${rows}.txt`);
+    await expect(`${draw(columns, rows).join('\n')}\n`).toMatchFileSnapshot(`../../../golden/summary/board-results-${columns}x${rows}.txt`);
   });
 
   it('merges media quality over the groups of a type', () => {
