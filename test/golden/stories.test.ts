@@ -59,7 +59,7 @@ const STORIES: Record<string, () => Story> = {
     story.until(70_000);
     return story;
   },
-  'node-told-to-leave': () => {
+  'node-leaves-on-request': () => {
     const story = createStory(3);
     submit(story);
     story.until(6000);

@@ -6,7 +6,7 @@ import { SDP } from './sipstack-wire.ts';
 
 const callsOut: Stories = {
   'a normal call': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [100, 180, 200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [100, 180, 200], BYE: [200] });
     const call = s.invite();
     s.to(1000);
     call.hangUp();
@@ -15,20 +15,20 @@ const callsOut: Stories = {
   'the ACK is lost: each retransmitted 200 is acknowledged': scene((s) => {
     const call = s.invite();
     s.to(10);
-    const invite = s.heard('INVITE');
+    const invite = s.lastSent('INVITE');
     for (const atMs of [10, 510, 1510]) {
       s.to(atMs);
       s.reply(invite, 200, answer);
     }
     s.to(2000);
-    s.onHeard = answering(s, { BYE: [200] });
+    s.onSent = answering(s, { BYE: [200] });
     call.hangUp();
     s.to(50_000);
   }),
   '180 after 200': scene((s) => {
     s.invite();
     s.to(10);
-    const invite = s.heard('INVITE');
+    const invite = s.lastSent('INVITE');
     s.reply(invite, 200, answer);
     s.reply(invite, 180);
     s.to(50_000);
@@ -38,12 +38,12 @@ const callsOut: Stories = {
     s.to(50_000);
   }),
   'hung up while it rings: CANCEL, and the 487 is acknowledged': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [180], CANCEL: [200] });
+    s.onSent = answering(s, { INVITE: [180], CANCEL: [200] });
     const call = s.invite();
     s.to(1000);
     call.hangUp();
     s.to(1010);
-    s.reply(s.heard('INVITE'), 487);
+    s.reply(s.lastSent('INVITE'), 487);
     s.to(50_000);
   }),
   'hung up before any response: the CANCEL waits for one (9.1)': scene((s) => {
@@ -51,10 +51,10 @@ const callsOut: Stories = {
     s.to(10);
     call.hangUp();
     s.to(400);
-    s.onHeard = answering(s, { CANCEL: [200] });
-    s.reply(s.heard('INVITE'), 100);
+    s.onSent = answering(s, { CANCEL: [200] });
+    s.reply(s.lastSent('INVITE'), 100);
     s.to(410);
-    s.reply(s.heard('INVITE'), 487);
+    s.reply(s.lastSent('INVITE'), 487);
     s.to(50_000);
   }),
   'hung up before any response, and none arrives': scene((s) => {
@@ -62,56 +62,56 @@ const callsOut: Stories = {
     s.to(50_000);
   }),
   'the 200 crosses the CANCEL: acknowledged, then BYE': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [180], CANCEL: [200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [180], CANCEL: [200], BYE: [200] });
     const call = s.invite();
     s.to(1000);
-    s.reply(s.heard('INVITE'), 200, answer);
+    s.reply(s.lastSent('INVITE'), 200, answer);
     call.hangUp();
     s.to(50_000);
   }),
   'the CANCEL gets a response but the INVITE does not: ends after 64 * T1': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [180], CANCEL: [200] });
+    s.onSent = answering(s, { INVITE: [180], CANCEL: [200] });
     const call = s.invite();
     s.to(1000);
     call.hangUp();
     s.to(50_000);
   }),
   'two branches of a fork answer: the second is acknowledged and gets a BYE (13.2.2.4)': scene((s) => {
-    s.onHeard = answering(s, { BYE: [200] });
+    s.onSent = answering(s, { BYE: [200] });
     s.invite();
     s.to(10);
-    const invite = s.heard('INVITE');
+    const invite = s.lastSent('INVITE');
     s.reply(invite, 200, { ...answer, tag: 'one' });
     s.to(20);
     s.reply(invite, 200, { ...answer, tag: 'two' });
     s.to(50_000);
   }),
   'a 200 after the call has failed is acknowledged and gets a BYE': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [180], CANCEL: [200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [180], CANCEL: [200], BYE: [200] });
     const call = s.invite();
     s.to(1000);
-    s.reply(s.heard('INVITE'), 200, { headers: ['Contact: <sip:peer@10.0.0.2>'] });
+    s.reply(s.lastSent('INVITE'), 200, { headers: ['Contact: <sip:peer@10.0.0.2>'] });
     s.to(2000);
-    s.reply(s.heard('INVITE'), 200, { ...answer, tag: 'late' });
+    s.reply(s.lastSent('INVITE'), 200, { ...answer, tag: 'late' });
     call.hangUp();
     s.to(50_000);
   }),
   'no response to the BYE': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [200] });
+    s.onSent = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
     call.hangUp();
     s.to(50_000);
   }),
   'both sides hang up simultaneously': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [200] });
+    s.onSent = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
     call.hangUp();
-    const invite = s.heard('INVITE');
+    const invite = s.lastSent('INVITE');
     s.send(peerByeTo(invite));
     s.to(110);
-    s.reply(s.heard('BYE'), 200);
+    s.reply(s.lastSent('BYE'), 200);
     s.to(50_000);
   }),
 };
@@ -128,7 +128,7 @@ const callsIn: Stories = {
     s.to(50_000);
   }),
   'no ACK: the 200 is retransmitted from T1 up to T2, then BYE (13.3.1.4)': scene((s) => {
-    s.onHeard = answering(s, { BYE: [200] });
+    s.onSent = answering(s, { BYE: [200] });
     s.request('INVITE', { body: SDP });
     s.to(100);
     s.incoming().answer(SDP);
@@ -182,7 +182,7 @@ const callsIn: Stories = {
     s.to(50_000);
   }),
   'hung up before the ACK: the BYE waits for it (15)': scene((s) => {
-    s.onHeard = answering(s, { BYE: [200] });
+    s.onSent = answering(s, { BYE: [200] });
     s.request('INVITE', { body: SDP });
     s.to(10);
     s.incoming().answer(SDP);

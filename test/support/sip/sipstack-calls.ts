@@ -29,9 +29,9 @@ export interface Scene {
   request(method: string, parts?: RequestParts): string;
   reply(request: string, status: number, parts?: ReplyParts): void;
   /** Returns the stack's most recent message whose summary starts with `start`, such as 'INVITE' or '200 INVITE'. */
-  heard(start: string): string;
+  lastSent(start: string): string;
   /** Called with each message that the stack sends, so that the peer can respond automatically. */
-  onHeard: (text: string) => void;
+  onSent: (text: string) => void;
   end(): Promise<readonly string[]>;
 }
 
@@ -78,7 +78,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
         const text = Buffer.from(bytes).toString();
         note(`> ${brief(text)}`);
         heard.push(text);
-        scene.onHeard(text);
+        scene.onSent(text);
       },
     });
   const { stack: ours } = await host('10.0.0.1', { onCount: (kind) => note(`  counts ${kind}`), ...stack });
@@ -86,7 +86,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
   const stranger = await open('10.0.0.3');
   const to: NetAddress = network.address('10.0.0.1', 5060);
   const listen = (event: SipCallEvent, call: SipCall): void => {
-    note(`  told ${describeEvent(event)}`);
+    note(`  emits ${describeEvent(event)}`);
     if (onEvent !== undefined) onEvent(event, call);
     else if (event.kind === 'offer') event.offer.answer(SDP);
   };
@@ -95,7 +95,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     agentInit('a', '10.0.0.1', {
       onInvite(call) {
         incoming = call;
-        note('  told INVITE');
+        note('  emits INVITE');
         call.listen(listen);
         if (onInvite !== undefined) onInvite(call);
         else call.ring();
@@ -115,7 +115,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     nowMs: clock.nowMs,
     invite: (over = {}) => agent.invite({ target: 'sip:peer@10.0.0.2', sdp: SDP, onEvent: listen, ...over }),
     send(text, source = 'peer') {
-      note(`< ${brief(text)}${source === 'peer' ? '' : ' from a stranger'}`);
+      note(`< ${brief(text)}${source === 'peer' ? '' : ' from another address'}`);
       (source === 'peer' ? peer : stranger).send(Buffer.from(text), to);
     },
     request(method, parts) {
@@ -124,15 +124,15 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
       return text;
     },
     reply: (request, status, parts) => scene.send(replyText(request, status, parts)),
-    heard(start) {
+    lastSent(start) {
       const text = heard.findLast((each) => brief(each).startsWith(start));
       if (text === undefined) throw new Error(`the stack never sent: ${start}`);
       return text;
     },
-    onHeard: () => {},
+    onSent: () => {},
     async end() {
       const { calls, transactions } = ours.gauges();
-      lines.push(`in the end ${calls} calls, ${transactions} transactions`);
+      lines.push(`remaining: ${calls} calls, ${transactions} transactions`);
       await ours.close();
       if (clock.waiting() > 0) lines.push(`${clock.waiting()} timers left behind`);
       return lines;
@@ -155,7 +155,7 @@ export const answering =
 /** Returns the fields of a peer request within the dialog of the most recent incoming call. */
 export const within = (scene: Scene, cseq: number, answer = '200 INVITE'): RequestParts => ({
   cseq,
-  toTag: tagIn(scene.heard(answer), 'To'),
+  toTag: tagIn(scene.lastSent(answer), 'To'),
 });
 
 /** Wraps a script so that it runs on a fresh scene. */

@@ -8,10 +8,10 @@ import { replyText, SDP } from './sipstack-wire.ts';
 const reliable: Stories = {
   'UAC: sends one PRACK for each reliable response (RFC 3262, 4)': scene(
     (s) => {
-      s.onHeard = answering(s, { PRACK: [200], BYE: [200] });
+      s.onSent = answering(s, { PRACK: [200], BYE: [200] });
       const call = s.invite();
       s.to(10);
-      const invite = s.heard('INVITE');
+      const invite = s.lastSent('INVITE');
       const ring = (rseq: number, status: number): void =>
         s.reply(invite, status, { headers: ['Contact: <sip:peer@10.0.0.2>', 'Require: 100rel', `RSeq: ${rseq}`] });
       ring(7, 183);
@@ -32,14 +32,14 @@ const reliable: Stories = {
     (s) => {
       const call = s.invite();
       s.to(10);
-      const invite = s.heard('INVITE');
+      const invite = s.lastSent('INVITE');
       s.reply(invite, 183, { headers: ['Contact: <sip:peer@10.0.0.2>', 'Require: 100rel', 'RSeq: 1'] });
       s.to(20);
-      s.reply(s.heard('PRACK'), 407, { headers: ['Proxy-Authenticate: Digest realm="r", nonce="n"'] });
+      s.reply(s.lastSent('PRACK'), 407, { headers: ['Proxy-Authenticate: Digest realm="r", nonce="n"'] });
       s.to(30);
-      s.onHeard = answering(s, { BYE: [200] });
-      s.note(`  credentials: ${/^Proxy-Authorization: Digest/m.test(s.heard('PRACK'))}`);
-      s.reply(s.heard('PRACK'), 200);
+      s.onSent = answering(s, { BYE: [200] });
+      s.note(`  credentials: ${/^Proxy-Authorization: Digest/m.test(s.lastSent('PRACK'))}`);
+      s.reply(s.lastSent('PRACK'), 200);
       s.reply(invite, 200, answer);
       s.to(100);
       call.hangUp();
@@ -75,9 +75,9 @@ const reliable: Stories = {
   ),
 };
 
-const rseqOf = (s: Scene): string => /^RSeq: (\d+)/im.exec(s.heard('180 INVITE'))?.[1] ?? '';
+const rseqOf = (s: Scene): string => /^RSeq: (\d+)/im.exec(s.lastSent('180 INVITE'))?.[1] ?? '';
 
-const wish = { expiresS: 90, minS: 90, refresher: 'local', refreshBy: 'update' } as const;
+const timerOptions = { expiresS: 90, minS: 90, refresher: 'local', refreshBy: 'update' } as const;
 const agreed = (refresher: string, ...more: string[]) => ({
   ...answer,
   headers: [...answer.headers, `Session-Expires: 90;refresher=${refresher}`, 'Require: timer', ...more],
@@ -86,7 +86,7 @@ const agreed = (refresher: string, ...more: string[]) => ({
 const sessions: Stories = {
   'refreshes with UPDATE at half of each interval': scene(
     (s) => {
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (/^(INVITE|UPDATE)/.test(text)) s.reply(text, 200, agreed('uac', 'Allow: INVITE, UPDATE'));
         if (text.startsWith('BYE')) s.reply(text, 200);
       };
@@ -95,11 +95,11 @@ const sessions: Stories = {
       call.hangUp();
       s.to(140_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'refreshes with re-INVITE if the peer does not allow UPDATE': scene(
     (s) => {
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uac', 'Allow: INVITE'));
         if (text.startsWith('BYE')) s.reply(text, 200);
       };
@@ -108,25 +108,25 @@ const sessions: Stories = {
       call.hangUp();
       s.to(100_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'retries with the required interval after 422 (7.4)': scene(
     (s) => {
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (!text.startsWith('INVITE')) return;
         if (text.includes('Session-Expires: 300')) s.reply(text, 200, answer);
         else s.reply(text, 422, { headers: ['Min-SE: 300'] });
       };
       s.invite();
       s.to(100);
-      s.note(`  ${/^Session-Expires: .*(?=\r)/m.exec(s.heard('INVITE'))?.[0]}`);
+      s.note(`  ${/^Session-Expires: .*(?=\r)/m.exec(s.lastSent('INVITE'))?.[0]}`);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'retries a refresh in time after glare': scene(
     (s) => {
       let refreshes = 0;
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uac', 'Allow: UPDATE'));
         if (text.startsWith('UPDATE')) s.reply(text, ++refreshes === 1 ? 491 : 200, refreshes === 1 ? {} : agreed('uac'));
         if (text.startsWith('BYE')) s.reply(text, 200);
@@ -136,11 +136,11 @@ const sessions: Stories = {
       call.hangUp();
       s.to(110_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'sends BYE before the session expires if every refresh is rejected (10)': scene(
     (s) => {
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uac', 'Allow: UPDATE'));
         if (text.startsWith('UPDATE')) s.reply(text, 500);
         if (text.startsWith('BYE')) s.reply(text, 200);
@@ -148,32 +148,32 @@ const sessions: Stories = {
       s.invite();
       s.to(110_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'sends BYE before the session expires if the peer does not refresh (10)': scene(
     (s) => {
-      s.onHeard = (text) => {
+      s.onSent = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uas'));
         if (text.startsWith('BYE')) s.reply(text, 200);
       };
       s.invite();
       s.to(110_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'UAS: rejects a too short interval with 422': scene(
     (s) => {
       s.request('INVITE', { body: SDP, headers: ['Supported: timer', 'Session-Expires: 60'] });
       s.to(10);
       s.request('ACK', { branch: 'z9hG4bK-call-1-INVITE', toTag: 'x' });
-      s.note(`  ${/^Min-SE: .*(?=\r)/im.exec(s.heard('422'))?.[0]}`);
+      s.note(`  ${/^Min-SE: .*(?=\r)/im.exec(s.lastSent('422'))?.[0]}`);
       s.to(40_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
   'UAS: keeps the call while the caller refreshes, and ends it when the refreshes stop': scene(
     (s) => {
-      s.onHeard = answering(s, { BYE: [200] });
+      s.onSent = answering(s, { BYE: [200] });
       const timer = ['Supported: timer', 'Session-Expires: 90;refresher=uac'];
       s.request('INVITE', { body: SDP, headers: timer });
       s.to(10);
@@ -184,45 +184,45 @@ const sessions: Stories = {
       s.request('UPDATE', { ...within(s, 2), headers: timer });
       s.to(150_000);
     },
-    { agent: { sessionTimer: wish } },
+    { agent: { sessionTimer: timerOptions } },
   ),
 };
 
 const offers: Stories = {
   'glare: responds 491 while its own re-INVITE is pending, and retries after 491 (14.1)': scene((s) => {
-    s.onHeard = answering(s, { 'INVITE 1': [200], BYE: [200] });
+    s.onSent = answering(s, { 'INVITE 1': [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
     call.reinvite(SDP);
     s.to(101);
-    const ours = s.heard('INVITE 2');
-    const theirs = peerByeTo(s.heard('INVITE 1')).replaceAll('BYE', 'INVITE');
+    const ours = s.lastSent('INVITE 2');
+    const theirs = peerByeTo(s.lastSent('INVITE 1')).replaceAll('BYE', 'INVITE');
     s.send(theirs);
     s.to(105);
     s.send(theirs.replace(/^INVITE/, 'ACK').replace('1 INVITE', '1 ACK'));
     s.reply(ours, 491);
-    s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [200], BYE: [200] });
     s.to(10_000);
     call.hangUp();
     s.to(50_000);
   }),
   'waits for Retry-After when a re-INVITE gets 500 (14.2)': scene((s) => {
-    s.onHeard = answering(s, { 'INVITE 1': [200], BYE: [200] });
+    s.onSent = answering(s, { 'INVITE 1': [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
     call.reinvite(SDP);
     s.to(101);
-    s.reply(s.heard('INVITE 2'), 500, { headers: ['Retry-After: 3'] });
-    s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
+    s.reply(s.lastSent('INVITE 2'), 500, { headers: ['Retry-After: 3'] });
+    s.onSent = answering(s, { INVITE: [200], BYE: [200] });
     s.to(10_000);
     call.hangUp();
     s.to(50_000);
   }),
   'reports a failure after ten consecutive 491 responses': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [200] });
+    s.onSent = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
-    s.onHeard = answering(s, { INVITE: [491], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [491], BYE: [200] });
     call.reinvite(SDP);
     s.to(60_000);
     call.hangUp();
@@ -230,7 +230,7 @@ const offers: Stories = {
   }),
   'defers an UPDATE until the ACK of an incoming re-INVITE': scene(
     (s) => {
-      s.onHeard = answering(s, { UPDATE: [200] });
+      s.onSent = answering(s, { UPDATE: [200] });
       s.request('INVITE', { body: SDP });
       s.to(10);
       s.request('ACK', { ...within(s, 1), branch: 'z9hG4bK-ack' });
@@ -247,25 +247,25 @@ const offers: Stories = {
     { onInvite: (call) => call.answer(SDP) },
   ),
   'resends the ACK when the 200 for a re-INVITE is retransmitted': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
     call.reinvite(SDP);
     s.to(600);
-    s.send(replyText(s.heard('INVITE 2'), 200, answer));
+    s.send(replyText(s.lastSent('INVITE 2'), 200, answer));
     s.to(700);
     call.hangUp();
     s.to(50_000);
   }),
   'ends the call without BYE when a re-INVITE gets 481': scene((s) => {
-    s.onHeard = answering(s, { 'INVITE 1': [200], 'INVITE 2': [481] });
+    s.onSent = answering(s, { 'INVITE 1': [200], 'INVITE 2': [481] });
     const call = s.invite();
     s.to(100);
     call.reinvite(SDP);
     s.to(50_000);
   }),
   'sends BYE when an INFO gets no response': scene((s) => {
-    s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
+    s.onSent = answering(s, { INVITE: [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
     call.info('application/dtmf-relay', 'Signal=1');

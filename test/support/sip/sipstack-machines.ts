@@ -38,7 +38,7 @@ function createScene({ isReliable = false, isSendable = true }: MachineInit) {
   };
   let size = 0;
   const watch = (sizeNow: number): void => {
-    if (sizeNow < size) note('forgotten');
+    if (sizeNow < size) note('transaction removed');
     size = sizeNow;
   };
   const to = (atMs: number, sizeNow: () => number): void => {
@@ -55,8 +55,8 @@ export function clientMachine(method: string, over: MachineInit = {}) {
   const { clock, lines, note, path, watch, to, init } = createScene(over);
   const clients = new ClientTransactions(init);
   const owner: ClientTransactionOwner = {
-    onResponse: (_request, response) => note(`told ${response.status}`),
-    onNoResponse: (_request, cause, detail) => note(`told ${cause}: ${detail}`),
+    onResponse: (_request, response) => note(`emits ${response.status}`),
+    onNoResponse: (_request, cause, detail) => note(`emits ${cause}: ${detail}`),
   };
   const text = peerRequest(method, { branch: 'z9hG4bK-1' });
   const transaction = clients.start('z9hG4bK-1', text, path, owner, newRequest(method, 1, '', '', '', clock.nowMs()));
@@ -65,8 +65,8 @@ export function clientMachine(method: string, over: MachineInit = {}) {
     lines,
     to: (atMs: number) => to(atMs, () => clients.size),
     receive(status: number): void {
-      note(`gets ${status}`);
-      if (!clients.receive(parsedResponse(replyText(text, status)), clock.nowMs())) note('nobody waits for it');
+      note(`receives ${status}`);
+      if (!clients.receive(parsedResponse(replyText(text, status)), clock.nowMs())) note('matches no transaction');
       watch(clients.size);
     },
     breakPath(): void {
@@ -75,7 +75,7 @@ export function clientMachine(method: string, over: MachineInit = {}) {
       watch(clients.size);
     },
     abandon(): void {
-      note('is given up');
+      note('transaction abandoned');
       if (transaction !== null) clients.abandon(transaction);
       watch(clients.size);
     },
@@ -87,16 +87,16 @@ export function serverMachine(method: string, over: MachineInit = {}) {
   const { clock, lines, note, path, watch, to, init } = createScene(over);
   const servers = new ServerTransactions(init);
   const request = parsedRequest(peerRequest(method, { branch: 'z9hG4bK-1' }));
-  note(`gets ${method}`);
+  note(`receives ${method}`);
   const transaction = servers.serve(request, path, path);
   if (transaction === null) throw new Error('no room');
-  const owner: ServerTransactionOwner = { onAck: () => note('told ACK'), onNoAck: () => note('told: no ACK') };
+  const owner: ServerTransactionOwner = { onAck: () => note('emits ACK'), onNoAck: () => note('emits no ACK') };
   transaction.owner = owner;
   watch(servers.size);
   const receive = (what: string): void => {
-    note(`gets ${what}`);
+    note(`receives ${what}`);
     const known = servers.absorb(parsedRequest(peerRequest(what, { branch: 'z9hG4bK-1' })), clock.nowMs());
-    if (!known) note('belongs to no transaction');
+    if (!known) note('matches no transaction');
     watch(servers.size);
   };
   return {
@@ -105,12 +105,12 @@ export function serverMachine(method: string, over: MachineInit = {}) {
     /** Receives a retransmission of the request, or its ACK. */
     receive,
     respond(status: number): void {
-      note(`answers ${status}`);
+      note(`responds ${status}`);
       servers.respond(transaction, { status, toTag: 'us' });
       watch(servers.size);
     },
     repeat(): void {
-      note('repeats');
+      note('retransmits');
       servers.retransmit(transaction);
     },
     size: () => servers.size,

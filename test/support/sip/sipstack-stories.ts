@@ -14,7 +14,7 @@ const client =
   () => {
     const machine = clientMachine(method, over);
     tell(machine);
-    return [...machine.lines, `in the end ${machine.size()} kept`];
+    return [...machine.lines, `remaining: ${machine.size()} transactions`];
   };
 
 const server =
@@ -22,7 +22,7 @@ const server =
   () => {
     const machine = serverMachine(method, over);
     tell(machine);
-    return [...machine.lines, `in the end ${machine.size()} kept`];
+    return [...machine.lines, `remaining: ${machine.size()} transactions`];
   };
 
 const tcp = { isReliable: true };

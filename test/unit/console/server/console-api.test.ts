@@ -99,7 +99,7 @@ describe('the OpenAPI document', () => {
       Object.entries(methods).map(([method, { security, parameters = [], requestBody, responses }]) => {
         const given = (parameters as Json[]).map(({ name, required }) => `${String(name)}${required === true ? '' : '?'}`).join(',');
         const answers = refOf((responses as Json)[200]);
-        return `${method} ${path} (${given}) ${refOf(requestBody)} -> ${answers}${security === undefined ? '' : ', for anybody'}`;
+        return `${method} ${path} (${given}) ${refOf(requestBody)} -> ${answers}${security === undefined ? '' : ', no authentication'}`;
       }),
     );
     const fields = (at: string, schema: unknown): string[] => {
