@@ -174,7 +174,7 @@ describe('conversations', () => {
     const anything = fc
       .tuple(fc.nat(11), fc.nat(255), fc.constantFrom(0, 1, 2, 3, 5, 7, 2 ** 31 - 1), fc.uint8Array({ maxLength: 20 }))
       .map(([type, flags, stream, payload]) => frame(type, flags, stream, Buffer.from(payload)));
-    const spoilt = fc
+    const corrupted = fc
       .tuple(
         conversation,
         fc.array(fc.tuple(fc.nat(), anything), { maxLength: 3 }),
@@ -187,7 +187,7 @@ describe('conversations', () => {
         return all;
       });
     fc.assert(
-      fc.property(spoilt, sizes, (all, cuts) => {
+      fc.property(corrupted, sizes, (all, cuts) => {
         const { heard, written } = parseChunks(all, cuts);
         for (const { end } of heard) expect(end).toMatch(/^(whole|the .*)?$/);
         expect(written).toBeLessThan(400_000);

@@ -41,7 +41,7 @@ const report = {
   lastSenderReport: 5,
   delaySinceLastSenderReport: 6,
 };
-const sdes: RtcpPacket = { type: 'sdes', chunks: [{ ssrc: SSRC, items: [{ type: 1, text: 'somebody@somewhere' }] }] };
+const sdes: RtcpPacket = { type: 'sdes', chunks: [{ ssrc: SSRC, items: [{ type: 1, text: 'alice@host.example' }] }] };
 const sr: RtcpPacket = {
   type: 'sr',
   ssrc: SSRC,

@@ -206,7 +206,7 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
             - list:
                 - button "bridge bridge.yaml Phones that call a bridge, key in a PIN and stay for a while":
                 - button "spike spike.yaml A calm base load and two attack-like bursts":
-                - button "rush-hour problems rush-hour.yaml Everybody joins within a quarter of an hour":
+                - button "rush-hour problems rush-hour.yaml All users join within a quarter of an hour":
           - region "bridge.yaml":
             - heading "bridge.yaml" [level=2]
             - textbox "Scenario, YAML"

@@ -97,7 +97,7 @@ export async function openEc2Harness(client: Ec2ClientKind): Promise<Ec2Harness>
       throw new Error(`condition not met after ${POLLS_MAX} polls: ${account.leftovers().join(' ')}`);
     },
     cutAfter: (calls) => fake.cutAfter(calls),
-    restore: () => fake.mend(),
+    restore: () => fake.clearFaults(),
     calls: () => fake.log.length,
     atCall: (call, act) => fake.atCall(fake.log.length + call, act),
     leftovers: async () => account.leftovers(),

@@ -47,7 +47,7 @@ export interface FakeEc2 {
   /** Executes this many more calls, then drops the response to the last one and all later requests. */
   cutAfter(calls: number): void;
   isCut(): boolean;
-  mend(): void;
+  clearFaults(): void;
   /** Runs `act` just before the call with this number in the log executes. */
   atCall(call: number, act: () => void): void;
   close(): Promise<void>;
@@ -98,7 +98,7 @@ export async function startFakeEc2(): Promise<FakeEc2> {
       account.callsLeft = calls;
     },
     isCut: () => account.callsLeft === 0,
-    mend() {
+    clearFaults() {
       account.callsLeft = Number.POSITIVE_INFINITY;
     },
     atCall: (call, act) => acts.set(call, act),

@@ -63,7 +63,7 @@ export interface FakeGoogle {
 
 class Fake {
   readonly project = new GoogleProject();
-  readonly complaints: string[] = [];
+  readonly violations: string[] = [];
   readonly calls: string[] = [];
   readonly logins = new GoogleLogins(() => this.project.nowMs);
   readonly failures: Array<{ status: number; reason: string }> = [];
@@ -75,7 +75,7 @@ class Fake {
   api(request: Pick<IncomingMessage, 'method' | 'headers'>, url: URL, text: string): Json {
     const route = routeOf(request.method ?? '', url.pathname);
     if (route === null) {
-      this.complaints.push(`Google has no ${request.method} ${url.pathname}`);
+      this.violations.push(`Google has no ${request.method} ${url.pathname}`);
       throw absent(url.pathname);
     }
     const { method } = route;
@@ -87,14 +87,14 @@ class Fake {
     const body = text === '' ? undefined : (JSON.parse(text) as Json);
     const wrong = [...queryViolations(method, url.searchParams), ...(method.body === null ? [] : messageViolations(method.body, body))];
     if (method.body === null && body !== undefined) wrong.push(`${method.name} takes no body`);
-    this.complaints.push(...wrong);
+    this.violations.push(...wrong);
     if (wrong.length > 0) throw new GoogleError(400, 'badRequest', wrong.join('; '));
     const isOfNetwork =
       /^(Firewalls|Networks|Subnetworks|GlobalOperations)\./.test(method.name) && route.parameters.project === HOST_PROJECT;
     if (route.parameters.project !== PROJECT && !method.name.startsWith('Images.') && !isOfNetwork)
       throw new GoogleError(403, 'forbidden', 'another project');
     const answer = this.answer(route, url.searchParams, body ?? {});
-    this.complaints.push(...messageViolations(method.response, answer).map((complaint) => `answer: ${complaint}`));
+    this.violations.push(...messageViolations(method.response, answer).map((violation) => `answer: ${violation}`));
     const lost = this.lost.indexOf(method.name);
     if (lost >= 0) {
       this.lost.splice(lost, 1);
@@ -266,7 +266,7 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
       response.setHeader('content-type', 'application/json');
       response.end(fake.logins.answer(url.pathname, request, text, response) ?? JSON.stringify(fake.api(request, url, text)));
     } catch (error) {
-      if (!(error instanceof GoogleError)) fake.complaints.push(`the mock threw: ${(error as Error).stack}`);
+      if (!(error instanceof GoogleError)) fake.violations.push(`the mock threw: ${(error as Error).stack}`);
       const { status = 500, reason = 'backendError', message } = error as Partial<GoogleError> & Error;
       response.statusCode = status;
       const oauth = { error: reason, error_description: message };
@@ -299,7 +299,7 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     project: fake.project,
     url: fake.url,
     environment,
-    violations: fake.complaints,
+    violations: fake.violations,
     calls: fake.calls,
     sleptMs,
     get concurrentCallsMax() {

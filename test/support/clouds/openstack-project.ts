@@ -324,7 +324,7 @@ export class FakeProject {
   addForeignServer(): string {
     const groups = this.isClassic ? [] : ['default-group'];
     const id = this.newId();
-    const server = { id, name: 'quilt-run1-order-0-0', body: {}, metadata: { owner: 'somebody' }, flavor: '1', groups, zone: 'nova' };
+    const server = { id, name: 'quilt-run1-order-0-0', body: {}, metadata: { owner: 'other-team' }, flavor: '1', groups, zone: 'nova' };
     this.servers.set(id, {
       ...server,
       createdMs: this.nowMs,

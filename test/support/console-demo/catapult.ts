@@ -79,7 +79,7 @@ function demoMachines({ on, mix, host }: InstancesRequest): InstancesPlan {
   const isRemote = words.some((word) => !word.startsWith('local:'));
   const problems =
     isRemote && host === null
-      ? [credentials('rented machines must reach this one: under which address?', '--host with the public address or name')]
+      ? [credentials('cloud instances need an address at which they can reach this machine', '--host with the public address or name')]
       : [];
   return { on: words, cost: costOf(words), problems };
 }
@@ -105,7 +105,7 @@ function rerunView(id: string, hostile: string): RerunView {
 const scenarios: readonly ScenarioRow[] = [
   { path: 'bridge.yaml', name: 'bridge', description: 'Phones that call a bridge, key in a PIN and stay for a while', isValid: true },
   { path: 'spike.yaml', name: 'spike', description: 'A calm base load and two attack-like bursts', isValid: true },
-  { path: 'rush-hour.yaml', name: 'rush-hour', description: 'Everybody joins within a quarter of an hour', isValid: false },
+  { path: 'rush-hour.yaml', name: 'rush-hour', description: 'All users join within a quarter of an hour', isValid: false },
 ];
 
 const runs = (nowWallMs: number, hostile: string): RunRow[] =>

@@ -34,7 +34,7 @@ export const faultOf = (name: string, over: Partial<PlannedFault> = {}): Planned
   name,
   type: 'pause',
   options: 'mixer',
-  text: 'mixer stands still',
+  text: 'mixer is paused',
   actor: 'scout',
   where: [{}],
   pick: { count: 1 },

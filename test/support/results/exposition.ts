@@ -47,14 +47,14 @@ function belongs(name: string, family: string, type: string, isOpenMetrics: bool
 export function readExposition(page: string, isOpenMetrics = false): ParsedExposition {
   const samples: ParsedSample[] = [];
   const types = new Map<string, string>();
-  const complaints: string[] = [];
+  const violations: string[] = [];
   const seen = new Set<string>();
   let family = '';
-  if (!page.endsWith('\n')) complaints.push('the last line does not end');
+  if (!page.endsWith('\n')) violations.push('the last line does not end');
   const lines = page.split('\n').slice(0, -1);
-  if (isOpenMetrics && lines.pop() !== '# EOF') complaints.push('no # EOF at the end');
+  if (isOpenMetrics && lines.pop() !== '# EOF') violations.push('no # EOF at the end');
   for (const [index, line] of lines.entries()) {
-    const reportError = (what: string): void => void complaints.push(`line ${index + 1}: ${what}: ${line.slice(0, 120)}`);
+    const reportError = (what: string): void => void violations.push(`line ${index + 1}: ${what}: ${line.slice(0, 120)}`);
     const meta = new RegExp(`^# (HELP|TYPE|UNIT) (${NAME}) (.*)$`).exec(line);
     if (meta !== null) {
       const [, what = '', name = '', text = ''] = meta;
@@ -84,11 +84,11 @@ export function readExposition(page: string, isOpenMetrics = false): ParsedExpos
     if (type !== 'gauge' && !(number >= 0)) reportError('a count below zero');
     samples.push({ name, labels, value: number });
   }
-  return { samples, types, errors: [...complaints, ...histogramErrors(samples, types)] };
+  return { samples, types, errors: [...violations, ...histogramErrors(samples, types)] };
 }
 
 function histogramErrors(samples: readonly ParsedSample[], types: ReadonlyMap<string, string>): string[] {
-  const complaints: string[] = [];
+  const violations: string[] = [];
   for (const [family, type] of types) {
     if (type !== 'histogram') continue;
     const keyOf = ({ le: _le, ...rest }: Readonly<Record<string, string>>): string => JSON.stringify(Object.entries(rest).sort());
@@ -98,18 +98,18 @@ function histogramErrors(samples: readonly ParsedSample[], types: ReadonlyMap<st
     for (const sample of samples.filter(({ name }) => name === `${family}_bucket`)) {
       const key = keyOf(sample.labels);
       const before = last.get(key);
-      if (sample.labels.le === undefined) complaints.push(`${family}: a bucket without le`);
+      if (sample.labels.le === undefined) violations.push(`${family}: a bucket without le`);
       if (before !== undefined && !(numberOf(sample.labels.le ?? '') > numberOf(before.labels.le ?? '')))
-        complaints.push(`${family}: le falls`);
-      if (before !== undefined && sample.value < before.value) complaints.push(`${family}: a bucket holds less than the one below`);
+        violations.push(`${family}: le falls`);
+      if (before !== undefined && sample.value < before.value) violations.push(`${family}: a bucket holds less than the one below`);
       last.set(key, sample);
     }
     for (const [key, sample] of last) {
-      if (sample.labels.le !== '+Inf') complaints.push(`${family}: no +Inf bucket`);
-      if (sample.value !== counts.get(key)) complaints.push(`${family}: +Inf is not the count`);
-      if (!sums.has(key)) complaints.push(`${family}: no sum`);
+      if (sample.labels.le !== '+Inf') violations.push(`${family}: no +Inf bucket`);
+      if (sample.value !== counts.get(key)) violations.push(`${family}: +Inf is not the count`);
+      if (!sums.has(key)) violations.push(`${family}: no sum`);
     }
-    if (counts.size !== last.size) complaints.push(`${family}: counts without buckets`);
+    if (counts.size !== last.size) violations.push(`${family}: counts without buckets`);
   }
-  return complaints;
+  return violations;
 }

@@ -44,11 +44,11 @@ export class SimulatedHlsStream {
     };
     let all = 0;
     return {
-      get: (wish) =>
+      get: (request) =>
         new Promise((resolve) => {
           startedMs = this.#clock.nowMs();
-          this.requests.push({ path: wish.url.path, atMs: startedMs });
-          const { text, status, bytes, heldMs } = this.#respond(wish);
+          this.requests.push({ path: request.url.path, atMs: startedMs });
+          const { text, status, bytes, heldMs } = this.#respond(request);
           all = bytes;
           const totalMs = this.link.firstByteMs + heldMs + (8000 * bytes) / this.link.bps;
           const end = (ended: LoadResult['ended']): void => {
@@ -58,7 +58,7 @@ export class SimulatedHlsStream {
             const received = ended === 'cut' ? bytesBy(endMs, bytes) : bytes;
             const times = { firstByteMs: this.link.firstByteMs + heldMs, totalMs: endMs - startedMs, endMs };
             const content = (): Uint8Array => new Uint8Array();
-            resolve({ ended, status, bytes: received, ...times, url: wish.url, ageS: 0, text, content });
+            resolve({ ended, status, bytes: received, ...times, url: request.url, ageS: 0, text, content });
           };
           cut = () => end('cut');
           const entry = this.#clock.at(startedMs + totalMs, () => end(status < 300 ? 'ok' : 'failed'));

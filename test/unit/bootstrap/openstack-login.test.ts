@@ -33,7 +33,7 @@ const settingsWith = (values: Readonly<Record<string, string>>) =>
   openstackSettings((name) => ({ OS_CLIENT_CONFIG_FILE: join(folder, 'clouds.yaml'), ...values })[name]);
 
 it('reads a login and its secret from two files, regardless of variables left by an openrc', () => {
-  const settings = settingsWith({ OS_CLOUD: 'work', OS_USERNAME: 'somebody', OS_PROJECT_DOMAIN_NAME: 'Projects' });
+  const settings = settingsWith({ OS_CLOUD: 'work', OS_USERNAME: 'other-user', OS_PROJECT_DOMAIN_NAME: 'Projects' });
   expect(settings.ok && settings.value('RegionOne')).toMatchObject({
     value: {
       interface: 'internal',

@@ -32,7 +32,7 @@ const NONSTANDARD: readonly (readonly [RegExp, string])[] = [
   [/\bchance\b/i, 'sampling noise'],
   [/\bstand-ins?\b/i, 'mock'],
   [/\btimetable\b/i, 'fault schedule'],
-  [/\b(thrown out|kept out|got in)\b/i, 'disconnected, rejected or joined'],
+  [/\b((thrown|kept) out|got in)\b/i, 'disconnected, rejected or joined'],
   [/\bstands? still\b/i, 'stalls'],
   [/\bso (many|much|often|long)\b/i, 'number of, interval or duration'],
 ];

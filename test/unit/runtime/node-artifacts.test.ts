@@ -90,9 +90,9 @@ describe('a node at shutdown', { timeout: 30_000 }, () => {
   });
 
   it('does not wait for a store that denies access', async () => {
-    store = { ...store, putFile: async (key) => storeFailure('denied', key, 'ask somebody') };
+    store = { ...store, putFile: async (key) => storeFailure('denied', key, 'ask an admin') };
     await within(nodeOf('stranger').finish(), 30_000);
-    expect(notes.filter((note) => note.includes('ask somebody'))).toHaveLength(1);
+    expect(notes.filter((note) => note.includes('ask an admin'))).toHaveLength(1);
   });
 
   it('uploads only its own artifacts, and no possible secrets', async () => {
@@ -145,7 +145,7 @@ describe('the survey', { timeout: 30_000 }, () => {
   it('reports when it cannot list the store', async () => {
     const seed = nodeOf('seed');
     await within(seed.finish(), 5_000);
-    store.list = async () => storeFailure('denied', 'no entry', 'ask somebody');
+    store.list = async () => storeFailure('denied', 'no entry', 'ask an admin');
     const artifacts = await within(seed.survey({ summary: summaryWith(['seed', 'finished']), peers: () => [], isAuthor: false }), 5_000);
     expect(artifacts?.problem).toContain('no entry');
   });

@@ -25,7 +25,7 @@ groups: { web: { type: http, load: { endpoints: 1, shape: [{ step: 100%, for: 10
 const STEADY = 'steady: { http_req_failed: rate<0.01 }\n';
 
 const parse = (text: string) => parseScenario(HEAD + text, 's.yaml', { endpointTypes: mockEndpointKinds, faultTypes });
-const complaints = (result: Result<unknown>): string[] => (result.ok ? [] : result.problems.map((problem) => renderProblem(problem)));
+const problemsOf = (result: Result<unknown>): string[] => (result.ok ? [] : result.problems.map((problem) => renderProblem(problem)));
 
 function taken<T>(result: Result<T>): T {
   if (!result.ok) throw new Error(renderProblems(result.problems));
@@ -83,9 +83,9 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     ['at: 1m, for: 1m, dns: silent, search: { for: 1m }', 'must be longer than 1m'],
     ['at: 1m, cut: 1%, search: { pick: all }', "larger than the fault's initial pick"],
     ['at: 1m, for: 20s, lose-coordinator: true', 'onCoordinatorLoss: reelect'],
-  ])('rejects { %s }', (fault, told) => {
-    const lines = complaints(parse(`${STEADY}faults:\n  first: { at: 5m, for: 1m, dns: silent }\n  it: { ${fault} }`));
-    expect(lines).toEqual([expect.stringContaining(told)]);
+  ])('rejects { %s }', (fault, expected) => {
+    const lines = problemsOf(parse(`${STEADY}faults:\n  first: { at: 5m, for: 1m, dns: silent }\n  it: { ${fault} }`));
+    expect(lines).toEqual([expect.stringContaining(expected)]);
     expect(lines[0]).toMatch(/^s\.yaml:6:/);
   });
 
@@ -99,8 +99,8 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     ["faults: { gone: { cut: 1% } }\nthresholds: { 'fault_recovery{fault:gnoe}': max<1s }", ['did you mean gone?', 'has no start time']],
     ['steady: { fault_recovery: max<1s, host_cpus: max<1 }', ['only at the end of the run', 'did you mean host_cpu?']],
     ['thresholds: { fault_errors: { threshold: count<1, abortOnFail: true } }', ['remove abortOnFail']],
-  ])('reports all problems in %s', (text, told) => {
-    expect(complaints(parse(text))).toEqual(told.map((part) => expect.stringContaining(part)));
+  ])('reports all problems in %s', (text, expected) => {
+    expect(problemsOf(parse(text))).toEqual(expected.map((part) => expect.stringContaining(part)));
   });
 });
 
@@ -126,8 +126,8 @@ describe('scout files', () => {
     [['where: { zone: c }'], 'none of these scouts has zone=c'],
     [['where: { host: unnamed }, search: { for: 3m }'], '2m at most'],
     [['where: { role: api }', 'where: { role: api }, pick: all'], 'overlaps with f1, and allow.maxConcurrent is 1'],
-  ])('cause a problem for %j', async (faults, told) => {
-    expect((await planOf(...faults)).problems).toMatchObject([{ line: 5, message: expect.stringContaining(told) }]);
+  ])('cause a problem for %j', async (faults, expected) => {
+    expect((await planOf(...faults)).problems).toMatchObject([{ line: 5, message: expect.stringContaining(expected) }]);
   });
 });
 
@@ -139,7 +139,7 @@ describe('manual faults', () => {
     nodes: ['scout', 'load'].map((role) => ({ role, state: 'live', labels: { zone: 'a' } })),
     plays: ['store-gone', 'cut'].map((name) => ({ name, type: 'cut', isByHand: false })),
   } as unknown as StatusView;
-  const order = (wish: BreakRequest, now = status) => buildBreakCommand(now, 'h1', wish, faultTypes);
+  const order = (request: BreakRequest, now = status) => buildBreakCommand(now, 'h1', request, faultTypes);
 
   it.each([...faultTypes.values()])('the listed example of $type is a valid command', (type) => {
     const given = taken(order({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }));
@@ -158,8 +158,8 @@ describe('manual faults', () => {
     [{ fault: 'dependency', options: 'redis' }, '--for is missing'],
     [{ fault: 'dependency', options: '{ name: ', for: '1s' }, 'the options of dependency'],
     [{ fault: 'dependency', options: 'redis', for: '1s', where: { zone: 'b' } }, 'no scout with zone=b'],
-  ])('rejects %j', (wish, told) => {
-    expect(complaints(order(wish))).toEqual([expect.stringContaining(told)]);
+  ])('rejects %j', (request, expected) => {
+    expect(problemsOf(order(request))).toEqual([expect.stringContaining(expected)]);
   });
 
   it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('allows healing but not injecting with %j', (change) => {

@@ -15,13 +15,13 @@ const window = (number: number, durationMs: number, health: Partial<GeneratorHea
 });
 
 it('reports each generator incident once, with its time and duration', () => {
-  const mishaps: GeneratorIncident[] = [];
-  recordIncidents(mishaps, 'a', window(1, 1000, { loopDelayMsMax: 900 }));
+  const incidents: GeneratorIncident[] = [];
+  recordIncidents(incidents, 'a', window(1, 1000, { loopDelayMsMax: 900 }));
   // The workers report the same pause in a later window.
-  recordIncidents(mishaps, 'a', window(7, 1000, { loopDelayMsMax: 4100 }));
-  recordIncidents(mishaps, 'a', window(2, 5000, { loopDelayMsMax: 4000 }));
-  recordIncidents(mishaps, 'b', window(3, 1000, { tainted: [LOST_PART.worker] }));
-  const events = incidentEvents(mishaps, new Map([['a', 'node-1']]));
+  recordIncidents(incidents, 'a', window(7, 1000, { loopDelayMsMax: 4100 }));
+  recordIncidents(incidents, 'a', window(2, 5000, { loopDelayMsMax: 4000 }));
+  recordIncidents(incidents, 'b', window(3, 1000, { tainted: [LOST_PART.worker] }));
+  const events = incidentEvents(incidents, new Map([['a', 'node-1']]));
   expect(events.map(({ atSwarmMs, text }) => `${atSwarmMs} ${text}`)).toEqual([
     '4000 a worker of b died',
     '7000 node-1 was unresponsive for 4 s',

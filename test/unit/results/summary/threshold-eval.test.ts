@@ -82,13 +82,13 @@ describe('a threshold', () => {
   });
 
   it.each([
-    ['http_req_duration{group:nobody}', 'p(95)<200', 'no-samples', null],
-    ['http_req_duration{group:nobody}', 'count<1', 'no-samples', null],
+    ['http_req_duration{group:unknown}', 'p(95)<200', 'no-samples', null],
+    ['http_req_duration{group:unknown}', 'count<1', 'no-samples', null],
     ['checks{check:never}', 'rate<0.5', 'no-samples', null],
-    ['rooms_open{group:nobody}', 'value<9', 'no-samples', null],
-    ['ep_active{group:nobody}', 'max<9', 'no-samples', null],
-    ['bytes{group:nobody}', 'count<1', 'pass', 0],
-    ['bytes{group:nobody}', 'count>0', 'fail', 0],
+    ['rooms_open{group:unknown}', 'value<9', 'no-samples', null],
+    ['ep_active{group:unknown}', 'max<9', 'no-samples', null],
+    ['bytes{group:unknown}', 'count<1', 'pass', 0],
+    ['bytes{group:unknown}', 'count>0', 'fail', 0],
     ['errors{cause:dns}', 'count==0', 'pass', 0],
   ] as const)('without samples: %s %s is %s', (selector, expression, state, observed) => {
     expect(evaluate(selector, expression)).toMatchObject({ state, observed });
@@ -146,7 +146,7 @@ describe('abortOnFail', () => {
 
   it('never aborts for a threshold without the flag, or for missing samples', () => {
     const gentle = { ...failing, abortOnFail: false };
-    const silent = threshold('http_req_duration{group:nobody}', 'p(95)<1', { abortOnFail: true });
+    const silent = threshold('http_req_duration{group:unknown}', 'p(95)<1', { abortOnFail: true });
     expect(abortingThreshold(aggregateOfTwo(), [gentle, silent], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
   });
 });

@@ -34,8 +34,8 @@ it.each([
   const { atMs, groups } = timelineReport(aggregate, 0, { untilMs: expected });
   expect(atMs.at(-1)).toBe(expected - 1000);
   expect(timelineReport(aggregate, 0, { fromMs: 2000, untilMs: expected }).atMs[0]).toBe(2000);
-  const everybody = Object.values(lastS).filter((last) => last * 1000 >= expected).length * 10;
-  expect(groups[0]?.active.at(-1)).toBe(everybody);
+  const allEndpoints = Object.values(lastS).filter((last) => last * 1000 >= expected).length * 10;
+  expect(groups[0]?.active.at(-1)).toBe(allEndpoints);
 });
 
 it('shows nothing before the first window', () => {
