@@ -1,8 +1,8 @@
 // Checks the manual against the program: scenarios parse, command lines use existing commands and flags, links resolve,
 // and the tables of keys, stages, metrics, aggregations and exit codes match the code. No test here starts a process.
 
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
@@ -74,7 +74,7 @@ it('docs/cli.md is up to date (regenerate it with npm run docs:cli)', async () =
 });
 
 it('docs/benchmarks.md has a row for every benchmark, and no other', () => {
-  const benchmarks = readdirSync(join(root, 'tools/bench')).flatMap((file) => (file.endsWith('.ts') ? [file.slice(0, -3)] : []));
+  const benchmarks = globSync('*/*.ts', { cwd: join(root, 'tools/bench'), exclude: ['shared/*'] }).map((file) => basename(file, '.ts'));
   const listed = [...read('docs/benchmarks.md').matchAll(/^\| `([\w-]+)(?: --quick)?` \|/gm)].map(([, name]) => name);
   expect(listed.sort()).toEqual(benchmarks.sort());
 });
