@@ -20,16 +20,16 @@ function parseChunks(
   bytes: Buffer,
   sizes: readonly number[],
   { method = 'GET', answers = 1 } = {},
-): { heard: ParsedResponse[]; problem: string | null } {
-  const heard: ParsedResponse[] = [];
+): { parsedResponses: ParsedResponse[]; problem: string | null } {
+  const parsedResponses: ParsedResponse[] = [];
   const parser = new ResponseParser({
-    onHead: (status, fields) => void heard.push({ status, fields: fields.all(), body: '', isKept: null }),
+    onHead: (status, fields) => void parsedResponses.push({ status, fields: fields.all(), body: '', isKept: null }),
     onData: (data) => {
-      (heard.at(-1) as ParsedResponse).body += data.toString('latin1');
+      (parsedResponses.at(-1) as ParsedResponse).body += data.toString('latin1');
     },
     onEnd(isKept) {
-      (heard.at(-1) as ParsedResponse).isKept = isKept;
-      if (heard.length < answers) parser.expect(method);
+      (parsedResponses.at(-1) as ParsedResponse).isKept = isKept;
+      if (parsedResponses.length < answers) parser.expect(method);
     },
   });
   parser.expect(method);
@@ -40,10 +40,10 @@ function parseChunks(
     const piece = Buffer.from(bytes.subarray(from, from + size));
     const problem = parser.feed(piece);
     piece.fill(0);
-    if (problem !== null) return { heard, problem };
+    if (problem !== null) return { parsedResponses, problem };
     from += size;
   }
-  return { heard, problem: parser.finish() };
+  return { parsedResponses, problem: parser.finish() };
 }
 
 const whole = (text: string, options = {}) => parseChunks(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
@@ -88,14 +88,14 @@ describe('responses', () => {
       true,
     ],
   ])('are parsed with %s', (_name, text, status, body, isKept) => {
-    const { heard, problem } = whole(text);
+    const { parsedResponses, problem } = whole(text);
     expect(problem).toBeNull();
-    expect(heard).toMatchObject([{ status, body, isKept }]);
+    expect(parsedResponses).toMatchObject([{ status, body, isKept }]);
   });
 
   it('to HEAD have no body regardless of content-length', () => {
     expect(whole('HTTP/1.1 200 OK\r\ncontent-length: 500\r\n\r\n', { method: 'HEAD' })).toMatchObject({
-      heard: [{ body: '', isKept: true }],
+      parsedResponses: [{ body: '', isKept: true }],
       problem: null,
     });
   });
@@ -103,7 +103,7 @@ describe('responses', () => {
   it('keep repeated header fields', () => {
     const [answer] = whole(
       'HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nset-cookie: b=2\r\nVary: x\r\nvary:  y \r\n__proto__: z\r\ncontent-length: 0\r\n\r\n',
-    ).heard;
+    ).parsedResponses;
     expect(answer?.fields['set-cookie']).toEqual(['a=1', 'b=2']);
     expect(answer?.fields.vary).toBe('x, y');
   });
@@ -112,7 +112,7 @@ describe('responses', () => {
     ['UTF-8', '/caf\u00c3\u00a9', '/caf\u00e9'],
     ['Latin-1', '/caf\u00e9', '/caf\u00e9'],
   ])('have header fields in %s', (_name, bytes, text) => {
-    expect(whole(`HTTP/1.1 302 Found\r\nlocation: ${bytes}\r\ncontent-length: 0\r\n\r\n`).heard[0]?.fields.location).toBe(text);
+    expect(whole(`HTTP/1.1 302 Found\r\nlocation: ${bytes}\r\ncontent-length: 0\r\n\r\n`).parsedResponses[0]?.fields.location).toBe(text);
   });
 
   it.each([
@@ -152,9 +152,9 @@ describe('properties', () => {
     fc.assert(
       fc.property(fc.array(answer, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
         const bytes = Buffer.from(answers.map(({ text }) => text).join(''), 'latin1');
-        const { heard, problem } = parseChunks(bytes, cuts, { answers: answers.length });
+        const { parsedResponses, problem } = parseChunks(bytes, cuts, { answers: answers.length });
         expect(problem).toBeNull();
-        expect(heard.map(({ status, body, fields }) => ({ status, body, field: fields['x-field'] }))).toEqual(
+        expect(parsedResponses.map(({ status, body, fields }) => ({ status, body, field: fields['x-field'] }))).toEqual(
           answers.map(({ status, body, field }) => ({ status, body, field })),
         );
       }),
@@ -202,8 +202,8 @@ describe("compared with Node's client", () => {
         ];
         let body = '';
         for await (const chunk of response) body += (chunk as Buffer).toString('latin1');
-        const { heard } = parseChunks(Buffer.from(text, 'latin1'), cuts);
-        expect(heard[0]).toMatchObject({ status: response.statusCode, body, fields: { 'x-field': response.headers['x-field'] } });
+        const { parsedResponses } = parseChunks(Buffer.from(text, 'latin1'), cuts);
+        expect(parsedResponses[0]).toMatchObject({ status: response.statusCode, body, fields: { 'x-field': response.headers['x-field'] } });
       }),
       { numRuns: 40 },
     );

@@ -42,7 +42,7 @@ interface ReceivedResponse {
 }
 
 let plan: Plan;
-let asked: ReceivedRequest[] = [];
+let serverRequests: ReceivedRequest[] = [];
 const sessions = new Set<ServerHttp2Session>();
 const server = createServer();
 server.on('session', (session) => {
@@ -54,7 +54,7 @@ server.on('stream', async (stream, headers) => {
   stream.on('error', () => {});
   let body = '';
   for await (const chunk of stream) body += (chunk as Buffer).toString('latin1');
-  asked.push({ headers, body });
+  serverRequests.push({ headers, body });
   if (isAnnounced) stream.additionalHeaders({ ':status': 103, link: '</style.css>' });
   const length: OutgoingHttpHeaders = excess === null ? {} : { 'content-length': Math.max(0, chunks.join('').length + excess) };
   stream.on('wantTrailers', () => stream.sendTrailers(trailers ?? {}));
@@ -160,11 +160,11 @@ it('sends and receives the same as the client of Node', async () => {
   await fc.assert(
     fc.asyncProperty(plans, async (next) => {
       plan = next;
-      asked = [];
+      serverRequests = [];
       for (const session of sessions) for (const headerTableSize of plan.tableSizes) session.settings({ headerTableSize });
-      const heard = [await byOurs(plan), await byNode(plan)];
-      expect(bare(heard[0])).toEqual(bare(heard[1]));
-      expect(bare(asked[0])).toEqual(bare(asked[1]));
+      const outcomes = [await byOurs(plan), await byNode(plan)];
+      expect(bare(outcomes[0])).toEqual(bare(outcomes[1]));
+      expect(bare(serverRequests[0])).toEqual(bare(serverRequests[1]));
     }),
     { seed: SEED, numRuns: 60 },
   );
@@ -177,8 +177,8 @@ it.each([
   ['te', 'trailers', 'te', 'trailers'],
   ['connection', 'close', 'connection', undefined],
   ['x-one', ' a b\t', 'x-one', 'a b'],
-])('translates the header %s: %s to HTTP/2', async (field, written, name, heard) => {
+])('translates the header %s: %s to HTTP/2', async (field, written, name, outcomes) => {
   plan = { ...plain, method: 'POST', fields: { [field]: written }, body: 'abc' };
   expect(await byOurs(plan)).toMatchObject({ status: 200 });
-  expect(asked.at(-1)?.headers[name]).toBe(heard);
+  expect(serverRequests.at(-1)?.headers[name]).toBe(outcomes);
 });

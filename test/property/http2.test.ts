@@ -72,7 +72,7 @@ function parseChunks(bytes: Buffer, cuts: readonly number[], { method = 'GET', i
     },
     () => isStuck,
   );
-  const heard = Array.from({ length: 3 }, () => {
+  const outcomes = Array.from({ length: 3 }, () => {
     const one: ParsedResponse = { status: 0, fields: [], body: '', end: '' };
     client.request(
       { method, scheme: 'http', authority: 'a', path: '/', fields: [], body },
@@ -101,9 +101,9 @@ function parseChunks(bytes: Buffer, cuts: readonly number[], { method = 'GET', i
     const problem = client.feed(piece);
     from += piece.length;
     piece.fill(0);
-    if (problem !== null) return { heard, problem, written };
+    if (problem !== null) return { outcomes, problem, written };
   }
-  return { heard, problem: null, written };
+  return { outcomes, problem: null, written };
 }
 
 const settings = (...all: readonly (readonly [number, number])[]): Buffer => frame(FRAME.settings, 0, 0, settingsPayload(all));
@@ -164,7 +164,7 @@ describe('conversations', () => {
   it('are parsed identically for any chunking', () => {
     fc.assert(
       fc.property(conversation, sizes, ({ frames, expected }, cuts) => {
-        expect(parseChunks(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, heard: expected });
+        expect(parseChunks(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, outcomes: expected });
       }),
       bounded,
     );
@@ -188,8 +188,8 @@ describe('conversations', () => {
       });
     fc.assert(
       fc.property(corrupted, sizes, (all, cuts) => {
-        const { heard, written } = parseChunks(all, cuts);
-        for (const { end } of heard) expect(end).toMatch(/^(whole|the .*)?$/);
+        const { outcomes, written } = parseChunks(all, cuts);
+        for (const { end } of outcomes) expect(end).toMatch(/^(whole|the .*)?$/);
         expect(written).toBeLessThan(400_000);
       }),
       bounded,
@@ -242,6 +242,6 @@ describe('conversations', () => {
     ['none', 'HEAD', '3', '', 'whole'],
   ])('compare the body with its content-length: %s', (_name, method, length, body, end) => {
     const frames = [first, head(1, 0, block([':status', '200'], ['content-length', length])), data(1, body, endStream)];
-    expect(parseChunks(Buffer.concat(frames), [9], { method })).toMatchObject({ problem: null, heard: [{ end }, {}, {}] });
+    expect(parseChunks(Buffer.concat(frames), [9], { method })).toMatchObject({ problem: null, outcomes: [{ end }, {}, {}] });
   });
 });

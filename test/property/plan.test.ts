@@ -47,7 +47,7 @@ const anyScales = fc
   )
   .map((orders): ScaleCommand[] => orders);
 
-const livesOf = (scenario: ValidScenario, scales: ScaleCommand[] = []): PlannedSession[] =>
+const sessionsOfScenario = (scenario: ValidScenario, scales: ScaleCommand[] = []): PlannedSession[] =>
   makePlan(scenario).shards.flatMap((shard) => [...expandShard(scenario, shard, scales)]);
 const sorted = (lives: PlannedSession[]): PlannedSession[] =>
   [...lives].sort((a, b) => a.endpointIndex - b.endpointIndex || a.sessionIndex - b.sessionIndex);
@@ -57,8 +57,8 @@ describe('the union of all shards', () => {
   it('is the same for any shard size, scaled or not', () => {
     fc.assert(
       fc.property(anyScenario, anyScales, (scenario, scales) => {
-        const whole = sorted(livesOf({ ...scenario, shardEndpoints: 10_000 }, scales));
-        expect(sorted(livesOf(scenario, scales))).toEqual(whole);
+        const whole = sorted(sessionsOfScenario({ ...scenario, shardEndpoints: 10_000 }, scales));
+        expect(sorted(sessionsOfScenario(scenario, scales))).toEqual(whole);
         expect(new Set(whole.map(keyOf)).size).toBe(whole.length);
       }),
       { numRuns: 80 },
@@ -69,7 +69,7 @@ describe('the union of all shards', () => {
     fc.assert(
       fc.property(anyScenario, (scenario) => {
         const plan = makePlan(scenario);
-        const lives = livesOf(scenario);
+        const lives = sessionsOfScenario(scenario);
         expect(plan.shards.reduce((sum, shard) => sum + shard.count, 0)).toBe(lives.length);
         expect(plan.endpointCount).toBe(lives.length);
         expect(plan.durationMs).toBe(Math.max(0, ...lives.map(({ stopMs }) => stopMs)));
@@ -94,7 +94,7 @@ describe('the union of all shards', () => {
     fc.assert(
       fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, where) => {
         const atMs = where * curveEndMs(scenario.groups[0]!.load.segments) + 0.0137;
-        const lives = livesOf(scenario, scales);
+        const lives = sessionsOfScenario(scenario, scales);
         // Both results are valid exactly at a change, so such times are excluded.
         fc.pre(lives.every(({ startMs, stopMs }) => Math.abs(startMs - atMs) > 1e-3 && Math.abs(stopMs - atMs) > 1e-3));
         fc.pre(scales.every((order) => Math.abs(order.atMs - atMs) > 1e-3));
@@ -114,14 +114,14 @@ describe('a scale command', () => {
         fc.double({ min: 0, max: 4, noNaN: true }),
         fc.integer({ min: 1, max: 40_000 }),
         (scenario, factor, atMs) => {
-          const before = livesOf(scenario).filter(({ startMs }) => startMs < atMs - 1e-3);
-          const after = new Map(livesOf(scenario, [{ group: '*', factor, atMs }]).map((life) => [keyOf(life), life]));
-          for (const life of before) {
-            const same = after.get(keyOf(life));
+          const before = sessionsOfScenario(scenario).filter(({ startMs }) => startMs < atMs - 1e-3);
+          const after = new Map(sessionsOfScenario(scenario, [{ group: '*', factor, atMs }]).map((session) => [keyOf(session), session]));
+          for (const session of before) {
+            const same = after.get(keyOf(session));
             // Splitting a ramp changes the rounding in the last bit.
-            expect(same?.startMs).toBeCloseTo(life.startMs, 6);
-            if (life.stopMs < atMs - 1e-3) expect(same?.stopMs).toBeCloseTo(life.stopMs, 6);
-            expect(same?.meetingIndex).toBe(life.meetingIndex);
+            expect(same?.startMs).toBeCloseTo(session.startMs, 6);
+            if (session.stopMs < atMs - 1e-3) expect(same?.stopMs).toBeCloseTo(session.stopMs, 6);
+            expect(same?.meetingIndex).toBe(session.meetingIndex);
           }
         },
       ),
@@ -133,7 +133,7 @@ describe('a scale command', () => {
     const scenario = scenarioOf({
       load: { unit: 'endpoints', arrivals: 'even', segments: [{ fromMs: 0, toMs: 10_000, fromLevel: 10, toLevel: 10 }] },
     });
-    const stops = sorted(livesOf(scenario, [{ group: 'viewers', factor: 0.4, atMs: 3000 }])).map(({ stopMs }) => stopMs);
+    const stops = sorted(sessionsOfScenario(scenario, [{ group: 'viewers', factor: 0.4, atMs: 3000 }])).map(({ stopMs }) => stopMs);
     expect(stops).toEqual([...Array(4).fill(10_000), ...Array(6).fill(3000)]);
   });
 });

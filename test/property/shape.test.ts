@@ -9,8 +9,8 @@ import { curveEndMs, levelAt, scaledSegments, wantedSlots } from '../../node/pla
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
 /** Counts the sessions that are active at `atMs`. The start is inclusive and the stop is exclusive. */
-function activeAt(lives: readonly { startMs: number; stopMs: number }[], atMs: number): number {
-  return lives.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
+function activeAt(sessions: readonly { startMs: number; stopMs: number }[], atMs: number): number {
+  return sessions.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
 }
 
 describe('concurrent endpoints', () => {
@@ -18,19 +18,19 @@ describe('concurrent endpoints', () => {
     fc.assert(
       fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, where) => {
         const scenario = scenarioOf({ load: { unit: 'endpoints', arrivals: 'even', segments } });
-        const lives: { slot: number; startMs: number; stopMs: number }[] = [];
+        const sessions: { slot: number; startMs: number; stopMs: number }[] = [];
         forEachSession(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _life, startMs, stopMs) =>
-          lives.push({ slot, startMs, stopMs }),
+          sessions.push({ slot, startMs, stopMs }),
         );
         // The midpoint of two adjacent changes is never a change itself.
-        const changes = [...new Set([0, curveEndMs(segments), ...lives.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
+        const changes = [...new Set([0, curveEndMs(segments), ...sessions.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
           (a, b) => a - b,
         );
         const at = Math.min(changes.length - 2, Math.floor(where * (changes.length - 1)));
         fc.pre(at >= 0 && changes[at + 1]! - changes[at]! > 1e-3);
         const atMs = (changes[at]! + changes[at + 1]!) / 2;
-        expect(activeAt(lives, atMs)).toBe(wantedSlots(levelAt(segments, atMs)));
-        const slots = lives.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).map(({ slot }) => slot);
+        expect(activeAt(sessions, atMs)).toBe(wantedSlots(levelAt(segments, atMs)));
+        const slots = sessions.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).map(({ slot }) => slot);
         expect(slots.sort((a, b) => a - b)).toEqual(slots.map((_, index) => index));
       }),
       { numRuns: 300 },

@@ -152,7 +152,7 @@ describe('round trips', () => {
   it('streams in any chunks', () => {
     const text = sipSamples.join('\r\n\r\n');
     const whole = parseStream(sipBytes(text), [text.length]);
-    expect(whole.heard).toHaveLength(sipSamples.length);
+    expect(whole.received).toHaveLength(sipSamples.length);
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1, maxLength: 20 }), (sizes) => {
         expect(parseStream(sipBytes(text), sizes)).toEqual(whole);
@@ -161,11 +161,11 @@ describe('round trips', () => {
   });
 });
 
-function parseStream(bytes: Buffer, sizes: readonly number[]): { heard: string[]; pendingBytes: number } {
-  const heard: string[] = [];
+function parseStream(bytes: Buffer, sizes: readonly number[]): { received: string[]; pendingBytes: number } {
+  const received: string[] = [];
   const framer = createSipFramer({
-    onMessage: ({ callId, cseqMethod, body }) => heard.push(`${callId} ${cseqMethod} ${body.length}`),
-    onFailure: ({ kind, detail }, isDead) => heard.push(`${kind} ${detail} ${isDead}`),
+    onMessage: ({ callId, cseqMethod, body }) => received.push(`${callId} ${cseqMethod} ${body.length}`),
+    onFailure: ({ kind, detail }, isDead) => received.push(`${kind} ${detail} ${isDead}`),
   });
   let at = 0;
   for (let turn = 0; at < bytes.length; turn++) {
@@ -173,7 +173,7 @@ function parseStream(bytes: Buffer, sizes: readonly number[]): { heard: string[]
     framer.push(Buffer.from(bytes.subarray(at, at + size)));
     at += size;
   }
-  return { heard, pendingBytes: framer.pendingBytes() };
+  return { received, pendingBytes: framer.pendingBytes() };
 }
 
 const authorized = sipText([
@@ -259,7 +259,7 @@ function disagreement(bytes: Buffer, result: SipParseResult): string | null {
   if (JSON.stringify(whole) !== JSON.stringify(chunked)) return `whole ${JSON.stringify(whole)}, in chunks ${JSON.stringify(chunked)}`;
   if (!result.ok || headerOf(result.message, 'content-length') === undefined) return null;
   const { callId, cseqMethod, body } = result.message;
-  return whole.heard[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${whole.heard[0]}`;
+  return whole.received[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${whole.received[0]}`;
 }
 
 /** `npm run fuzz` runs many more iterations, with a new seed each time. */

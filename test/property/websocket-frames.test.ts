@@ -24,25 +24,25 @@ function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
 
 /** Returns the events that the chunks produce, and the memory that is in use afterward. */
 function parseChunks(chunks: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax = 1_000_000) {
-  const heard: string[] = [];
+  const received: string[] = [];
   const budget: ReassemblyBudget = { bytes: 0, bytesMax };
   const sink = {
     isClosed: false,
-    onMessage: (data: Buffer) => void heard.push(`message ${data.toString('latin1')}`),
-    onPing: (data: Buffer) => void heard.push(`ping ${data.toString('latin1')}`),
-    onPong: () => void heard.push('pong'),
+    onMessage: (data: Buffer) => void received.push(`message ${data.toString('latin1')}`),
+    onPing: (data: Buffer) => void received.push(`ping ${data.toString('latin1')}`),
+    onPong: () => void received.push('pong'),
     onClose(code: number, reason: string) {
-      heard.push(`close ${code} ${reason}`);
+      received.push(`close ${code} ${reason}`);
       this.isClosed = true;
     },
   };
   let unfinished: FrameParserState | null = null;
   for (const chunk of chunks) {
     const state = readFrames(chunk, unfinished, { sink, messageBytesMax, budget });
-    if (isFrameViolation(state)) return { heard: [...heard, `breach ${state.code}`], room: budget, unfinished: null };
+    if (isFrameViolation(state)) return { received: [...received, `breach ${state.code}`], room: budget, unfinished: null };
     unfinished = state;
   }
-  return { heard, room: budget, unfinished };
+  return { received, room: budget, unfinished };
 }
 
 const text = (length: number): Buffer => Buffer.alloc(length, 'abc');
@@ -71,13 +71,13 @@ it('parses the same way in any chunks', () => {
   fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: 700 }), { maxLength: 12 }), (cuts) => {
       const places = [0, ...cuts.map((cut) => (cut < 400 ? cut : cut * 100)).sort((one, other) => one - other), whole.length];
-      const { heard, room, unfinished } = parseChunks(places.slice(1).map((end, index) => whole.subarray(places[index], end)));
-      expect(heard).toEqual(expected);
+      const { received, room, unfinished } = parseChunks(places.slice(1).map((end, index) => whole.subarray(places[index], end)));
+      expect(received).toEqual(expected);
       expect([room.bytes, unfinished]).toEqual([0, null]);
     }),
     { numRuns: 100 },
   );
-  expect(parseChunks([...whole].slice(0, 260).map((byte) => Buffer.from([byte]))).heard).toEqual(expected.slice(0, 3));
+  expect(parseChunks([...whole].slice(0, 260).map((byte) => Buffer.from([byte]))).received).toEqual(expected.slice(0, 3));
 });
 
 it.each<[string, Buffer[], number]>([
@@ -96,13 +96,13 @@ it.each<[string, Buffer[], number]>([
   ['fragments that are too large', [serverFrame(OPCODE.text, text(600), false), serverFrame(OPCODE.continuation, text(600))], 1009],
   ['a length beyond the safe integers', [Buffer.from([0x82, 127, ...Array(8).fill(0xff)])], 1009],
 ])('closes on %s', (_name, chunks, code) => {
-  const { heard, room } = parseChunks(chunks, 1_000);
-  expect([heard.at(-1), room.bytes]).toEqual([`breach ${code}`, 0]);
+  const { received, room } = parseChunks(chunks, 1_000);
+  expect([received.at(-1), room.bytes]).toEqual([`breach ${code}`, 0]);
 });
 
 it('limits the memory for incomplete frames', () => {
   const half = serverFrame(OPCODE.binary, text(900)).subarray(0, 20);
-  expect(parseChunks([half], 1_000, 800)).toMatchObject({ heard: ['breach 1009'], room: { bytes: 0 } });
+  expect(parseChunks([half], 1_000, 800)).toMatchObject({ received: ['breach 1009'], room: { bytes: 0 } });
   const { room, unfinished } = parseChunks([half], 1_000, 1_000);
   expect(room.bytes).toBe(900);
   unfinished?.release();
@@ -112,8 +112,8 @@ it('limits the memory for incomplete frames', () => {
 it('releases memory with each message, even if no chunk ends at a message boundary', () => {
   const message = Buffer.concat([serverFrame(OPCODE.text, text(100), false), serverFrame(OPCODE.continuation, text(100))]);
   const shifted = Buffer.concat([message.subarray(50), message.subarray(0, 50)]);
-  const { heard, room } = parseChunks([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
-  expect([heard, room.bytes]).toEqual([Array(20).fill(`message ${text(100)}${text(100)}`), 100]);
+  const { received, room } = parseChunks([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
+  expect([received, room.bytes]).toEqual([Array(20).fill(`message ${text(100)}${text(100)}`), 100]);
 });
 
 it('stores no empty fragments', () => {

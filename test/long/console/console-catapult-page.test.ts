@@ -137,7 +137,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await rows.nth(1).getByLabel('Instances').fill('4');
     await rows.nth(1).getByLabel('Market').selectOption('spot+');
     const launch = page.getByRole('button', { name: 'Launch…' });
-    await page.getByRole('list', { name: 'Why the launch would be rejected' }).getByText('under which address?').waitFor();
+    await page.getByRole('list', { name: 'Why the launch would be rejected' }).getByText('need an address').waitFor();
     expect(await launch.isDisabled(), 'refused').toBe(true);
     await page.getByLabel('Public address of this computer').fill('203.0.113.7');
     await page.getByLabel('Cost limit, USD').fill('2.5');

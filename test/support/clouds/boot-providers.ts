@@ -34,10 +34,10 @@ const RECEIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | un
     return items.find(({ key }) => key === 'user-data')?.value as string | undefined;
   },
   async openstack({ request }) {
-    const lab = await createOpenStackHarness('v3');
-    await lab.cloud.launch(request, never);
-    await lab.close();
-    return [...lab.fake.project.servers.values()].map(({ body }) => decoded(body.user_data))[0];
+    const harness = await createOpenStackHarness('v3');
+    await harness.cloud.launch(request, never);
+    await harness.close();
+    return [...harness.fake.project.servers.values()].map(({ body }) => decoded(body.user_data))[0];
   },
 };
 

@@ -22,14 +22,14 @@ export interface BootedEc2 {
   close(): Promise<void>;
 }
 
-export async function startBootedEc2(lab: BootLab): Promise<BootedEc2> {
+export async function startBootedEc2(harness: BootLab): Promise<BootedEc2> {
   const fake = await startFakeEc2();
   fake.dateBy(wallNowMs);
   const account = fake.region(BOOTED_REGION);
   const machines = new Map<string, LabMachine>();
   account.host = {
     start(instance: FakeInstance) {
-      const machine = lab.boot({ userData: Buffer.from(text(instance.request, 'UserData'), 'base64').toString() });
+      const machine = harness.boot({ userData: Buffer.from(text(instance.request, 'UserData'), 'base64').toString() });
       machines.set(instance.id, machine);
       void machine.ended.then(() => account.end(instance));
     },

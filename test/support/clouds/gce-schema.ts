@@ -85,25 +85,25 @@ const scalars: Readonly<Record<string, (value: unknown) => boolean>> = {
 };
 
 function violations(type: string, value: unknown, at: string): string[] {
-  const said = JSON.stringify(value)?.slice(0, 80);
+  const shown = JSON.stringify(value)?.slice(0, 80);
   if (type.endsWith('[]')) {
-    if (!Array.isArray(value)) return [`${at} must be an array, not ${said}`];
+    if (!Array.isArray(value)) return [`${at} must be an array, not ${shown}`];
     return value.flatMap((each, index) => violations(type.slice(0, -2), each, `${at}[${index}]`));
   }
   if (type.startsWith('map ')) {
-    if (!isObject(value)) return [`${at} must be a map, not ${said}`];
+    if (!isObject(value)) return [`${at} must be a map, not ${shown}`];
     return Object.entries(value).flatMap(([key, each]) => violations(type.slice(4), each, `${at}.${key}`));
   }
   if (type.startsWith('enum ')) {
     const words = schema.enums[type.slice(5)];
     if (words === undefined) throw new Error(`the schema has no ${type}`);
-    return words.includes(value as string) ? [] : [`${at} must be one of ${words.join(', ')}, not ${said}`];
+    return words.includes(value as string) ? [] : [`${at} must be one of ${words.join(', ')}, not ${shown}`];
   }
   const scalar = scalars[type];
-  if (scalar !== undefined) return scalar(value) ? [] : [`${at} must be ${type}, not ${said}`];
+  if (scalar !== undefined) return scalar(value) ? [] : [`${at} must be ${type}, not ${shown}`];
   const message = schema.messages[type];
   if (message === undefined) throw new Error(`the schema has no message ${type}`);
-  if (!isObject(value)) return [`${at} must be ${type}, not ${said}`];
+  if (!isObject(value)) return [`${at} must be ${type}, not ${shown}`];
   return Object.entries(value).flatMap(([key, each]) => {
     const field = Object.hasOwn(message, key) ? message[key] : undefined;
     return field === undefined ? [`${at} has no field '${key}'`] : violations(field, each, `${at}.${key}`);

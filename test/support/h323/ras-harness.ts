@@ -119,16 +119,16 @@ export class RasHarness {
 
   /** Calls are numbered from 1. The number is used as the call reference and as every byte of the identifiers. */
   async #call(client: RasClient, text: string, more: Partial<AdmissionInit>) {
-    const told: unknown[] = [];
-    const tell = (what: unknown): void => void told.push(what);
+    const outcomes: unknown[] = [];
+    const recordOutcome = (what: unknown): void => void outcomes.push(what);
     const callReference = ++this.#calls;
     const names = { callReference, callId: guid(callReference), conferenceId: guid(callReference) };
     const admission = client.admit(
       { ...names, direction: 'out', peerAliases: [{ kind: 'name', text }], peerAddress: null, bitsPerSecond: 384_000, ...more },
-      { onAdmitted: tell, onRefused: tell, onBandwidth: tell, onDropped: tell },
+      { onAdmitted: recordOutcome, onRefused: recordOutcome, onBandwidth: recordOutcome, onDropped: recordOutcome },
     );
     await this.settle();
-    return { admission, told };
+    return { admission, outcomes };
   }
 
   #dependencies() {

@@ -116,12 +116,12 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
   const calls: MockCall[] = [];
   const makeCall = (direction: 'out' | 'in'): MockCall => {
     const name = `call ${calls.length + 1}`;
-    const say = (what: string): void => note(`${name}: ${what}`);
+    const noteCall = (what: string): void => note(`${name}: ${what}`);
     let listener: CallListener | null = null;
     let waiting: () => void = () => {};
     let onFirstPacket: (atMs: number) => void = () => {};
     const ask = (what: string, done: () => void): void => {
-      say(what);
+      noteCall(what);
       waiting = done;
     };
     const call: MockCall = {
@@ -131,20 +131,20 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
       media: {
         start(_atMs, onFirst) {
           onFirstPacket = onFirst;
-          say('media start');
+          noteCall('media start');
         },
-        setMuted: (isMuted) => say(isMuted ? 'mute' : 'unmute'),
+        setMuted: (isMuted) => noteCall(isMuted ? 'mute' : 'unmute'),
         sendDtmf(digits) {
           if (!keysInMedia) return null;
-          say(`press ${digits}`);
+          noteCall(`press ${digits}`);
           return hand.nowMs() + KEY_MS * digits.length;
         },
         markLost: () => {},
         expectsPackets: () => call.isExpecting,
         packetsReceived: () => call.received,
         silenceHint: () => null,
-        leave: () => say('media leave'),
-        close: () => say('media close'),
+        leave: () => noteCall('media leave'),
+        close: () => noteCall('media close'),
       },
       listen(given) {
         listener = given;
@@ -156,9 +156,9 @@ export async function startCallHarness(init: CallHarnessInit = {}): Promise<Call
       hold: (isHeld, done) => ask(isHeld ? 'hold' : 'resume', done),
       sendDigit: (digit, done) => ask(`key ${digit}`, done),
       wave: (text, done) => ask(`wave ${text}`, done),
-      hangUp: () => say('hang up'),
-      ring: () => say('ring'),
-      answer: () => say('answer'),
+      hangUp: () => noteCall('hang up'),
+      ring: () => noteCall('ring'),
+      answer: () => noteCall('answer'),
       firstPacket: () => onFirstPacket(hand.nowMs()),
       completeRequest: () => waiting(),
     };

@@ -47,7 +47,7 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
   const daemon = startDaemon('baresip', ['-f', folder]);
   await whenReady(daemon, () => daemon.output().includes('baresip is ready') && isUdpPortTaken(port));
   const { socket, digits } = await listen(control);
-  const say = (command: string, params = ''): void => {
+  const sendCommand = (command: string, params = ''): void => {
     const text = JSON.stringify({ command, params });
     socket.write(`${text.length}:${text},`);
   };
@@ -55,10 +55,10 @@ async function startOnce({ account = [], config = [] }: BaresipOptions): Promise
     ...daemon,
     port,
     digits: () => digits.join(''),
-    call: (to) => say('dial', to),
-    hold: () => say('hold'),
-    resume: () => say('resume'),
-    hangUp: () => say('hangup'),
+    call: (to) => sendCommand('dial', to),
+    hold: () => sendCommand('hold'),
+    resume: () => sendCommand('resume'),
+    hangUp: () => sendCommand('hangup'),
     async stop() {
       socket.destroy();
       await daemon.stop();

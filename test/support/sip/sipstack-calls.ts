@@ -69,7 +69,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
   const note = (text: string): void => {
     lines.push(`${String(Math.round(clock.nowMs())).padStart(6)} ${text}`);
   };
-  const heard: string[] = [];
+  const sentMessages: string[] = [];
   const open = async (ip: string) =>
     network.open({
       host: ip,
@@ -77,7 +77,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
       onPacket(bytes) {
         const text = Buffer.from(bytes).toString();
         note(`> ${brief(text)}`);
-        heard.push(text);
+        sentMessages.push(text);
         scene.onSent(text);
       },
     });
@@ -125,7 +125,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     },
     reply: (request, status, parts) => scene.send(replyText(request, status, parts)),
     lastSent(start) {
-      const text = heard.findLast((each) => brief(each).startsWith(start));
+      const text = sentMessages.findLast((each) => brief(each).startsWith(start));
       if (text === undefined) throw new Error(`the stack never sent: ${start}`);
       return text;
     },

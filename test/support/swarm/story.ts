@@ -164,8 +164,8 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
       post(10, id, { type: 'judged', exit: start.reason === 'completed' ? 'pass' : 'quorumLost', message: 'judged' });
   };
   const perform = (id: NodeId, effects: Effects): void => {
-    const say = (text: string): void => void lines.push(`${String(nowMs).padStart(6)} ${id.padEnd(4)} ${text}`);
-    for (const entry of effects.persist) say(`writes ${entry.kind}`);
+    const writeLine = (text: string): void => void lines.push(`${String(nowMs).padStart(6)} ${id.padEnd(4)} ${text}`);
+    for (const entry of effects.persist) writeLine(`writes ${entry.kind}`);
     for (const gossip of effects.publish)
       for (const other of alive) if (other !== id) wire(DELAY_MS.gossip, id, other, { type: 'gossip', from: id, gossip });
     for (const { peer, connect } of effects.dial) {
@@ -176,16 +176,16 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     for (const { to, message } of effects.send) wire(DELAY_MS.direct, id, to, { type: 'message', from: id, message });
     for (const start of effects.start) {
       const text = describeStart(start);
-      if (text !== null) say(`starts ${text}`);
+      if (text !== null) writeLine(`starts ${text}`);
       answer(id, start);
     }
     for (const stop of effects.stop) {
-      say(`stops ${stop.claims.map((claim) => `${claim.shard}.${claim.epoch}`).join(' ')}: ${stop.reason}`);
+      writeLine(`stops ${stop.claims.map((claim) => `${claim.shard}.${claim.epoch}`).join(' ')}: ${stop.reason}`);
       post(DELAY_MS.stop, id, { type: 'load-stopped', claims: stop.claims, finished: false });
     }
-    for (const report of effects.report) say(compactJson(report));
+    for (const report of effects.report) writeLine(compactJson(report));
     if (effects.exit === null) return;
-    say(`exits ${effects.exit.exit}: ${effects.exit.message}`);
+    writeLine(`exits ${effects.exit.exit}: ${effects.exit.message}`);
     alive.delete(id);
   };
   const give = (id: NodeId, event: Local): void => {

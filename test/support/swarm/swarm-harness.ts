@@ -117,13 +117,13 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
   if (hasOwnProgram) await linkProgram(dist, { hasPage: true });
   const target = await startTarget({});
   const children: ChildProcess[] = [];
-  const kit: SwarmHarness = {
+  const harness: SwarmHarness = {
     folder,
     dist,
     target,
     environment: { [KIT_VARIABLE]: folder },
     start(...args) {
-      const env = { ...process.env, ...kit.environment };
+      const env = { ...process.env, ...harness.environment };
       const child = spawn(process.execPath, [bundle, ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
       children.push(child);
       const text = { out: '', err: '' };
@@ -133,7 +133,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       return { child, pid: child.pid ?? -1, out: () => text.out, err: () => text.err, ended };
     },
     async run(...args) {
-      const ran = kit.start(...args);
+      const ran = harness.start(...args);
       return { ...ran, code: await ran.ended };
     },
     scenario(name, parts) {
@@ -154,7 +154,7 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       await until(
         what,
         async () => {
-          last = await kit.status(dataFolder, merged);
+          last = await harness.status(dataFolder, merged);
           return last !== null && holds(last);
         },
         PATIENCE_MS,
@@ -172,5 +172,5 @@ export async function createSwarmHarness({ hasOwnProgram = false } = {}): Promis
       rmSync(folder, { recursive: true, force: true });
     },
   };
-  return kit;
+  return harness;
 }

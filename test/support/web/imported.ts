@@ -48,8 +48,8 @@ export function requestsOf(
   captured: Readonly<Record<string, string>> = {},
 ): readonly RenderedImportRequest[] {
   const journeys = compileJourney(options, createStatistics(), () => Buffer.from('a file'));
-  const life = { groupIndex: 0, endpointIndex: 0, sessionIndex: 0, meetingIndex: -1, dataRow: -1 };
-  const values = valuesFor(life as never, scenario, null);
+  const session = { groupIndex: 0, endpointIndex: 0, sessionIndex: 0, meetingIndex: -1, dataRow: -1 };
+  const values = valuesFor(session as never, scenario, null);
   const named = Object.fromEntries(Object.entries(captured).map(([name, value]) => [`captured.${name}`, value]));
   return callsIn(journeys.program).map((call) => {
     const request = renderRequest(call, values, named);

@@ -12,7 +12,7 @@ const failure = (name: string, message = 'why'): Error => Object.assign(new Erro
 function createFixture(responseMs: number, fail: () => Error) {
   let nowMs = 0;
   let calls = 0;
-  const said: string[] = [];
+  const printed: string[] = [];
   const send = (async () => {
     calls += 1;
     // Yield, so that timers that run alongside the call can fire.
@@ -24,23 +24,23 @@ function createFixture(responseMs: number, fail: () => Error) {
     environment: () => undefined,
     wallNowMs: () => nowMs,
     random: () => 0.5,
-    onProgress: (sentence: string) => void said.push(sentence),
+    onProgress: (sentence: string) => void printed.push(sentence),
     async sleep(ms: number, signal?: AbortSignal) {
       signal?.throwIfAborted();
       // A sleep that runs alongside a call does not advance the clock; the call does.
       if (signal === undefined) nowMs += ms;
     },
   };
-  return { call: createEc2Caller(send, components, 'eu-north-1'), said, calls: () => calls, nowMs: () => nowMs };
+  return { call: createEc2Caller(send, components, 'eu-north-1'), printed, calls: () => calls, nowMs: () => nowMs };
 }
 
 describe('a provider that does not respond', () => {
   it('is abandoned within minutes and immediately by later calls, and the user sees what is pending', async () => {
-    const { call, said, calls, nowMs } = createFixture(60_000, () => failure('TimeoutError'));
+    const { call, printed, calls, nowMs } = createFixture(60_000, () => failure('TimeoutError'));
     expect(await call('DescribeAvailabilityZones', {})).toMatchObject({ ok: false, error: { cause: 'unreachable' } });
     expect([calls(), nowMs() < 3 * 60_000]).toEqual([2, true]);
-    expect(said[0]).toBe('aws eu-north-1: waiting for a response to DescribeAvailabilityZones');
-    expect(said[1]).toMatch(/^aws eu-north-1: retrying: aws DescribeAvailabilityZones: TimeoutError/);
+    expect(printed[0]).toBe('aws eu-north-1: waiting for a response to DescribeAvailabilityZones');
+    expect(printed[1]).toMatch(/^aws eu-north-1: retrying: aws DescribeAvailabilityZones: TimeoutError/);
     await call('DescribeAddresses', {});
     expect(calls()).toBe(3);
   });
@@ -49,12 +49,12 @@ describe('a provider that does not respond', () => {
     const error = Object.assign(failure('Error', 'mismatched tags; inspect the hidden field {error}.$response'), {
       $metadata: { httpStatusCode: 503 },
     });
-    const { call, said, calls } = createFixture(0, () => error);
+    const { call, printed, calls } = createFixture(0, () => error);
     const answer = await call('DescribeAddresses', {});
     expect(answer).toMatchObject({
       error: { message: 'aws DescribeAddresses: HTTP 503: the response is not from EC2', hint: expect.stringContaining('proxy') },
     });
-    expect([calls(), said.length <= 2]).toEqual([8, true]);
+    expect([calls(), printed.length <= 2]).toEqual([8, true]);
   });
 });
 

@@ -19,7 +19,7 @@ const ALL = Array.from({ length: BLOCKS }, (_, block) => block);
 const blocksIn = (have: string): number[] => ALL.filter((block) => ((Buffer.from(have, 'hex')[block >> 3] as number) >> (block & 7)) & 1);
 
 interface Lab {
-  say(
+  sendReport(
     machine: number,
     nowMs: number,
     changes?: Partial<Omit<PeerReport, 'have' | 'taking'>> & { have?: readonly number[]; taking?: readonly number[] },
@@ -29,7 +29,7 @@ interface Lab {
 function lab(expected = 4): Lab {
   const tracker: Tracker = createTracker({ blockCount: BLOCKS, expected, random: () => 0.5 });
   return {
-    say(machine, nowMs, { have = [], taking = [], ...changes } = {}) {
+    sendReport(machine, nowMs, { have = [], taking = [], ...changes } = {}) {
       const report: PeerReport = {
         id: idOf(machine),
         port: 4001,
@@ -39,102 +39,102 @@ function lab(expected = 4): Lab {
         avoid: [],
         ...changes,
       };
-      const told = tracker.report(report, `::ffff:10.0.0.${machine}`, nowMs);
-      if (told === null) throw new Error('refused');
-      return told;
+      const response = tracker.report(report, `::ffff:10.0.0.${machine}`, nowMs);
+      if (response === null) throw new Error('refused');
+      return response;
     },
   };
 }
 
 describe('the tracker', () => {
   it('assigns a few blocks at a time, and never the same block to two instances', () => {
-    const { say } = lab();
-    const one = say(1, 0).take;
-    const two = say(2, 0).take;
+    const { sendReport } = lab();
+    const one = sendReport(1, 0).take;
+    const two = sendReport(2, 0).take;
     expect(one).toHaveLength(4);
     expect(two).toHaveLength(4);
     expect(new Set([...one, ...two]).size).toBe(8);
     // Eight blocks are in flight, which is the limit for the seed's uplink.
-    expect(say(3, 0).take).toEqual([]);
-    expect(say(1, 100, { have: one, taking: [] }).take).toHaveLength(2);
+    expect(sendReport(3, 0).take).toEqual([]);
+    expect(sendReport(1, 100, { have: one, taking: [] }).take).toHaveLength(2);
   });
 
   it('serves each block from the seed once, while peers exchange the rest', () => {
-    const { say } = lab(8);
+    const { sendReport } = lab(8);
     const given: number[] = [];
     const have = new Map<number, number[]>();
     for (let round = 0; round < 20; round++)
       for (let machine = 1; machine <= 8; machine++) {
-        const told = say(machine, round * 300, { have: have.get(machine) ?? [] });
-        given.push(...told.take);
-        const fromPeers = ALL.filter((block) => told.peers.some((peer) => blocksIn(peer.have).includes(block)));
-        have.set(machine, [...new Set([...(have.get(machine) ?? []), ...told.take, ...fromPeers])]);
+        const response = sendReport(machine, round * 300, { have: have.get(machine) ?? [] });
+        given.push(...response.take);
+        const fromPeers = ALL.filter((block) => response.peers.some((peer) => blocksIn(peer.have).includes(block)));
+        have.set(machine, [...new Set([...(have.get(machine) ?? []), ...response.take, ...fromPeers])]);
       }
     expect(given.toSorted((one, other) => one - other)).toEqual(ALL);
     expect([...have.values()].map((each) => each.length)).toEqual(Array(8).fill(BLOCKS));
   });
 
   it('lets a stalled instance fetch one block from the seed although peers have it', () => {
-    const { say } = lab();
-    say(1, 0, { have: ALL });
-    expect(say(2, 0).take).toEqual([]);
-    say(1, 2_900, { have: ALL });
-    expect(say(2, 2_900).take).toEqual([]);
-    expect(say(2, 3_100).take).toHaveLength(1);
+    const { sendReport } = lab();
+    sendReport(1, 0, { have: ALL });
+    expect(sendReport(2, 0).take).toEqual([]);
+    sendReport(1, 2_900, { have: ALL });
+    expect(sendReport(2, 2_900).take).toEqual([]);
+    expect(sendReport(2, 3_100).take).toHaveLength(1);
   });
 
   it('reassigns a block when its instance gives up or stops reporting', () => {
-    const { say } = lab(1);
-    const first = say(1, 0).take;
-    expect(say(1, 300, { taking: first }).take).toEqual([]);
-    expect(say(1, 600, { taking: [] }).take).toEqual(first);
-    expect(say(2, 700).take).not.toEqual(first);
-    expect(say(3, 20_000).take).toEqual(first);
+    const { sendReport } = lab(1);
+    const first = sendReport(1, 0).take;
+    expect(sendReport(1, 300, { taking: first }).take).toEqual([]);
+    expect(sendReport(1, 600, { taking: [] }).take).toEqual(first);
+    expect(sendReport(2, 700).take).not.toEqual(first);
+    expect(sendReport(3, 20_000).take).toEqual(first);
   });
 
   it('expires a block assignment', () => {
-    const { say } = lab();
-    const first = say(1, 0).take;
-    for (let nowMs = 5_000; nowMs <= 30_000; nowMs += 5_000) expect(say(1, nowMs, { taking: first }).take).toEqual([]);
+    const { sendReport } = lab();
+    const first = sendReport(1, 0).take;
+    for (let nowMs = 5_000; nowMs <= 30_000; nowMs += 5_000) expect(sendReport(1, nowMs, { taking: first }).take).toEqual([]);
     // The expired blocks can be assigned to any instance, including this one.
-    expect(say(1, 30_100, { taking: first }).take).toEqual(first);
+    expect(sendReport(1, 30_100, { taking: first }).take).toEqual(first);
   });
 
   it('does not rely on a peer that is unreachable or that the requester avoids', () => {
-    const { say } = lab();
-    say(1, 0, { have: ALL, port: null });
-    expect(say(2, 0)).toMatchObject({ peers: [], take: [0, 1, 2, 3] });
-    say(3, 0, { have: ALL });
-    expect(say(4, 0).take).toEqual([]);
-    expect(say(4, 0, { avoid: ['10.0.0.3:4001'] })).toMatchObject({ take: [4, 5], peers: [{ host: '10.0.0.2' }] });
+    const { sendReport } = lab();
+    sendReport(1, 0, { have: ALL, port: null });
+    expect(sendReport(2, 0)).toMatchObject({ peers: [], take: [0, 1, 2, 3] });
+    sendReport(3, 0, { have: ALL });
+    expect(sendReport(4, 0).take).toEqual([]);
+    expect(sendReport(4, 0, { avoid: ['10.0.0.3:4001'] })).toMatchObject({ take: [4, 5], peers: [{ host: '10.0.0.2' }] });
     // Other instances still get this peer, because `avoid` affects only the requester's responses.
-    expect(say(5, 0).peers.map(({ host }) => host)).toContain('10.0.0.3');
+    expect(sendReport(5, 0).peers.map(({ host }) => host)).toContain('10.0.0.3');
   });
 
   it('lists a limited number of peers by observed or advertised address, useful ones first', () => {
-    const { say } = lab(100);
-    for (let machine = 2; machine < 40; machine++) say(machine, 0, machine === 39 ? { have: [7], host: 'other.example' } : {});
-    const { peers } = say(1, 0);
+    const { sendReport } = lab(100);
+    for (let machine = 2; machine < 40; machine++) sendReport(machine, 0, machine === 39 ? { have: [7], host: 'other.example' } : {});
+    const { peers } = sendReport(1, 0);
     expect(peers).toHaveLength(16);
     expect(peers[0]).toEqual({ host: 'other.example', port: 4001, have: bits(7) });
     expect(peers.slice(1).every(({ host }) => /^10\.0\.0\.\d+$/.test(host))).toBe(true);
   });
 
   it('counts completed instances, even after they leave', () => {
-    const { say } = lab(3);
-    expect(say(1, 0, { have: ALL })).toMatchObject({ complete: 1, expected: 3 });
-    expect(say(1, 300, { have: ALL })).toMatchObject({ complete: 1 });
+    const { sendReport } = lab(3);
+    expect(sendReport(1, 0, { have: ALL })).toMatchObject({ complete: 1, expected: 3 });
+    expect(sendReport(1, 300, { have: ALL })).toMatchObject({ complete: 1 });
     // An instance that has all blocks needs no peers.
-    expect(say(3, 300, { have: [0] }).peers).toHaveLength(1);
-    expect(say(1, 300, { have: ALL }).peers).toEqual([]);
-    expect(say(2, 60_000, { have: ALL })).toMatchObject({ complete: 2, peers: [] });
+    expect(sendReport(3, 300, { have: [0] }).peers).toHaveLength(1);
+    expect(sendReport(1, 300, { have: ALL }).peers).toEqual([]);
+    expect(sendReport(2, 60_000, { have: ALL })).toMatchObject({ complete: 2, peers: [] });
   });
 
   it('increases the report interval when there are many instances', () => {
-    const { say } = lab(4096);
-    expect(say(0, 0).pauseS).toBe(0.3);
-    for (let machine = 1; machine < 600; machine++) say(machine, 0);
-    expect(say(0, 0).pauseS).toBe(2);
+    const { sendReport } = lab(4096);
+    expect(sendReport(0, 0).pauseS).toBe(0.3);
+    for (let machine = 1; machine < 600; machine++) sendReport(machine, 0);
+    expect(sendReport(0, 0).pauseS).toBe(2);
   });
 
   it('limits the number of instances', () => {

@@ -32,7 +32,7 @@ const parts: readonly FleetPart[] = [
 const forever = new AbortController().signal;
 
 interface FleetHarness extends FleetComponents {
-  readonly said: string[];
+  readonly printed: string[];
   readonly one: MemoryCloud;
   readonly two: MemoryCloud;
   readonly records: Map<string, FleetRecord>;
@@ -51,11 +51,21 @@ function createHarness(init: Partial<MemoryCloudInit> = {}, second: Partial<Memo
     ['two', two],
   ]);
   let nowMs = 0;
-  const said: string[] = [];
+  const printed: string[] = [];
   const sleep = async (ms: number): Promise<void> => {
     nowMs += ms;
   };
-  return { one, two, records, clouds, journal, sleep, wallNowMs: () => nowMs, said, onProgress: (sentence) => void said.push(sentence) };
+  return {
+    one,
+    two,
+    records,
+    clouds,
+    journal,
+    sleep,
+    wallNowMs: () => nowMs,
+    printed,
+    onProgress: (sentence) => void printed.push(sentence),
+  };
 }
 
 describe('a fleet', () => {
@@ -173,7 +183,7 @@ describe('a fleet', () => {
     expect(launched).toMatchObject({ ok: false });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
     expect(components.wallNowMs()).toBeGreaterThanOrEqual(LIST_DELAY_MS_MAX);
-    expect(components.said.join('\n')).toMatch(/^one here: still terminating run r1: .* for \d more minutes$/m);
+    expect(components.printed.join('\n')).toMatch(/^one here: still terminating run r1: .* for \d more minutes$/m);
   });
 
   it.each([
@@ -197,7 +207,7 @@ describe('a fleet', () => {
     expect(left.map(({ code }) => code)).toEqual(['QUILT_FLEET_LEFT', 'QUILT_CLOUD_STUCK']);
     expect(records.has('r1')).toBe(true);
     expect(components.wallNowMs()).toBeLessThanOrEqual(msMax);
-    expect(components.said.length).toBeGreaterThanOrEqual(wordsMin);
+    expect(components.printed.length).toBeGreaterThanOrEqual(wordsMin);
   });
 
   it('is recorded with its accounts and instances', async () => {

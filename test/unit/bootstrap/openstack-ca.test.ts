@@ -25,11 +25,11 @@ it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted whe
   const pair = selfSigned();
   writeFileSync(key, pair.key);
   writeFileSync(ca, pair.cert);
-  const asked: string[] = [];
+  const requested: string[] = [];
   const server = createServer({ key: readFileSync(key), cert: readFileSync(ca) }, ({ method, url, headers }, response) => {
-    asked.push(`${method} ${url}`);
+    requested.push(`${method} ${url}`);
     if (url === '/openstack/latest/meta_data.json') return void response.end('{"uuid":"m1","meta":{"quilt-end":"id secret"}}');
-    const isFirst = asked.filter((call) => call.endsWith('/end/auth/tokens')).length === 1;
+    const isFirst = requested.filter((call) => call.endsWith('/end/auth/tokens')).length === 1;
     if (url === '/end/auth/tokens' && isFirst) return void response.writeHead(502).end('<html>');
     if (url === '/end/auth/tokens') return void response.setHeader('x-subject-token', 'one').end('{}');
     if (headers['x-auth-token'] === 'one') return void response.end();
@@ -63,7 +63,7 @@ it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted whe
     const program = selfDeleteScript(`${url}/end`, `${url}/compute`, region.ok ? region.value.caCertificates : '');
     await promisify(execFile)('python3', ['-c', program.replace('in 2, 4', 'in 0.01, 4'), url]);
     const login = ['GET /openstack/latest/meta_data.json', 'POST /end/auth/tokens'];
-    expect(asked.slice(-5)).toEqual([...login, ...login, 'DELETE /compute/servers/m1']);
+    expect(requested.slice(-5)).toEqual([...login, ...login, 'DELETE /compute/servers/m1']);
   } finally {
     setDefaultCACertificates([...before]);
     server.close();

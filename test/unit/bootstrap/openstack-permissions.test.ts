@@ -20,26 +20,26 @@ const allows = ({ service, method, path }: Rule, call: string): boolean => {
 };
 
 it('allows every call that a restricted credential makes, and no other', async () => {
-  const lab = await createOpenStackHarness('v3');
+  const harness = await createOpenStackHarness('v3');
   try {
     // With this kind of login, no credentials are created for instances.
     const environment = {
-      OS_AUTH_URL: lab.fake.url,
+      OS_AUTH_URL: harness.fake.url,
       OS_APPLICATION_CREDENTIAL_ID: 'cred1',
       OS_APPLICATION_CREDENTIAL_SECRET: 'credsecret',
     };
-    const cloud = await openOn(lab.fake, environment);
+    const cloud = await openOn(harness.fake, environment);
     const order = openStackLaunchRequest('v3', { address: 'reserved', count: 1 });
     expect(await cloud.validate(order)).toEqual([]);
     await cloud.launch(order, never);
     for (let looks = 0; looks < 3; looks++) {
-      const listed = await cloud.list({ region: lab.region, runId: 'run1' });
-      await cloud.terminate({ region: lab.region, runId: 'run1' }, listed.ok ? listed.value.map(({ id }) => id) : []);
-      await lab.until(async () => true);
+      const listed = await cloud.list({ region: harness.region, runId: 'run1' });
+      await cloud.terminate({ region: harness.region, runId: 'run1' }, listed.ok ? listed.value.map(({ id }) => id) : []);
+      await harness.until(async () => true);
     }
-    await cloud.check(lab.region);
+    await cloud.check(harness.region);
     const rules = JSON.parse(renderAccessRules()) as readonly Rule[];
-    const calls = lab.fake.log.filter((call) => call !== 'POST /v3/auth/tokens');
+    const calls = harness.fake.log.filter((call) => call !== 'POST /v3/auth/tokens');
     expect(calls.filter((call) => !rules.some((rule) => allows(rule, call)))).toEqual([]);
     // Needed only for requests with zones or an image ID, to find out why an instance had no host, and for an address
     // left without its instance.
@@ -50,7 +50,7 @@ it('allows every call that a restricted credential makes, and no other', async (
       'GET /images/{id}',
     ]);
   } finally {
-    await lab.close();
+    await harness.close();
   }
 });
 

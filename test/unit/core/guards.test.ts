@@ -40,8 +40,9 @@ function exitOf(one: SingleNode, heartbeatsUntilMs: number, untilMs = 400_000): 
   for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
     one.at(ms);
     const heartbeat = { type: 'heartbeat', term: 1, heartbeat: ms, swarmMs: ms } as const;
-    const heard = ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.dispatch({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
-    const exit = heard ?? one.tick(ms).exit;
+    const heartbeatEffects =
+      ms <= heartbeatsUntilMs && ms % 1000 === 0 ? one.dispatch({ type: 'gossip', from: 'a', gossip: heartbeat }).exit : null;
+    const exit = heartbeatEffects ?? one.tick(ms).exit;
     if (exit !== null) return { atMs: ms, ...exit };
   }
   throw new Error('the node never exited');

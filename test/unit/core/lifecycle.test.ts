@@ -239,8 +239,8 @@ describe('a lost node', () => {
     const story = started({}, 2, plan);
     story.kill('n1');
     story.until(20_000);
-    const told = story.lines.filter((line) => line.includes('no longer fits on any node: needs 1200 millicores'));
-    expect(told.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
+    const warnings = story.lines.filter((line) => line.includes('no longer fits on any node: needs 1200 millicores'));
+    expect(warnings.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
   });
 
   it('ends the run under any policy if it was the last one', () => {

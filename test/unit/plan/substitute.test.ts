@@ -69,10 +69,10 @@ describe('valuesFor', () => {
     { load: { unit: 'endpoints', arrivals: 'even', segments: [] }, data },
     { variables: { a: '1' }, targets: { api: 'http://h:1' } },
   );
-  const life = { groupIndex: 0, endpointIndex: 1, sessionIndex: 2, meetingIndex: 3, dataRow: 1, startMs: 0, stopMs: 1 };
+  const session = { groupIndex: 0, endpointIndex: 1, sessionIndex: 2, meetingIndex: 3, dataRow: 1, startMs: 0, stopMs: 1 };
 
   it('provides variables, targets, endpoint, group, meeting and data as flat keys', () => {
-    expect(valuesFor(life, scenario, { meeting: 3, values: { id: 'm-3' } })).toEqual({
+    expect(valuesFor(session, scenario, { meeting: 3, values: { id: 'm-3' } })).toEqual({
       'vars.a': '1',
       'targets.api': 'http://h:1',
       'group.name': 'viewers',
@@ -86,7 +86,7 @@ describe('valuesFor', () => {
     });
   });
   it('omits the meeting and data of a session that has none', () => {
-    const values = valuesFor({ ...life, meetingIndex: -1, dataRow: -1 }, scenario, null);
+    const values = valuesFor({ ...session, meetingIndex: -1, dataRow: -1 }, scenario, null);
     expect(Object.keys(values).filter((name) => /^(meeting|data)\./.test(name))).toEqual([]);
   });
   it('provides only the meeting index to provisioning, and the saved values to teardown', () => {

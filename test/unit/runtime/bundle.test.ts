@@ -72,11 +72,11 @@ describe('a bundle', () => {
 describe('blobs', () => {
   it('are requested from one peer after another until the hash matches', async () => {
     const bytes = new Uint8Array([1, 2, 3]);
-    const asked: string[] = [];
+    const requested: string[] = [];
     const blobs = createBlobStore(
       join(folder, 'blobs'),
       async (peer) => {
-        asked.push(peer);
+        requested.push(peer);
         if (peer === 'away') return fail({ code: 'QUILT_X', message: '' });
         return ok(peer === 'liar' ? new Uint8Array([9]) : bytes);
       },
@@ -88,7 +88,7 @@ describe('blobs', () => {
       problems: [{ code: 'QUILT_BLOB_MISSING' }, {}, { code: 'QUILT_BLOB_MISMATCH' }],
     });
     expect(await blobs.fetch(hash, ['liar', 'honest', 'unasked'])).toEqual(ok(bytes));
-    expect(asked).toEqual(['away', 'liar', 'liar', 'honest']);
+    expect(requested).toEqual(['away', 'liar', 'liar', 'honest']);
     expect(blobs.serve('peer', new TextEncoder().encode(`${hash} 0`))).toEqual(bytes);
     for (const request of ['../node.key 0', `${'f'.repeat(64)} 0`, ''])
       expect(() => blobs.serve('peer', new TextEncoder().encode(request))).toThrow('no such blob');
@@ -111,14 +111,16 @@ describe('blobs', () => {
       () => 0,
     );
     const hash = has.put(bytes);
-    const asked: string[] = [];
+    const requested: string[] = [];
     const served = peerWith((request) => {
-      asked.push(new TextDecoder().decode(request).slice(65));
+      requested.push(new TextDecoder().decode(request).slice(65));
       return has.serve('peer', request);
     });
     const fetched = await createBlobStore(join(folder, `new-${size}`), served, () => 0).fetch(hash, ['peer']);
     expect(fetched.ok && Buffer.compare(fetched.value, bytes)).toBe(0);
-    expect(asked).toEqual(Array.from({ length: Math.floor(size / BLOB_CHUNK_BYTES) + 1 }, (_, index) => String(index * BLOB_CHUNK_BYTES)));
+    expect(requested).toEqual(
+      Array.from({ length: Math.floor(size / BLOB_CHUNK_BYTES) + 1 }, (_, index) => String(index * BLOB_CHUNK_BYTES)),
+    );
   });
 
   it('that are large spread from peer to peer, so that the seed uploads few copies', async () => {
@@ -128,7 +130,7 @@ describe('blobs', () => {
     let seedUploads = 0;
     for (let index = 0; index < 100; index++) {
       const request = async (peer: string, words: Uint8Array) => {
-        const answer = await peerWith((asked) => nodes.get(peer)!.serve(String(index), asked))(peer, words);
+        const answer = await peerWith((requested) => nodes.get(peer)!.serve(String(index), requested))(peer, words);
         if (peer === '0' && answer.ok && answer.value.byteLength > 0) seedUploads += 1;
         return answer;
       };

@@ -9,10 +9,10 @@ import { header, sdpText, tagOf, withSdp } from '../../support/sip/target-sip-me
 const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const lab of labs.splice(0)) lab.close();
+  for (const harness of labs.splice(0)) harness.close();
 });
 
-function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
   const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
@@ -28,7 +28,7 @@ function endCalls({ bridge, service, meeting }: TargetSipHarness): void {
 
 describe('within a call', () => {
   test('hold, resume and legacy hold: directions are mirrored, the version increases, and media stops and resumes', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     const [call] = a.bridge.calls.values();
     const plan = () => call!.lines[0]!.stream!.plan;
@@ -61,7 +61,7 @@ describe('within a call', () => {
   });
 
   test('a re-INVITE adds and removes video; an unacceptable offer is rejected and changes nothing', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     const video = ['m=video 42000 RTP/AVP 97', 'a=rtpmap:97 VP8/90000'];
     await a.request('INVITE', { callId: 'c1', toTag, cseq: 2, ...withSdp(sdpText({ more: video })) });
@@ -77,7 +77,7 @@ describe('within a call', () => {
   });
 
   test('UPDATE changes media without an ACK and refreshes without a body; an offer while ringing must be retried', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     await a.request('UPDATE', { callId: 'c1', toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
     expect(a.last()).toMatchObject({ status: 200, method: 'UPDATE' });
@@ -86,7 +86,7 @@ describe('within a call', () => {
     expect(a.last()).toMatchObject({ status: 200, body: '' });
     endCalls(a);
     expect(a.last().start).toBe('BYE sip:elsewhere@192.0.2.7:5066 SIP/2.0');
-    const b = lab({ sipAnswerDelayMs: 1_000 });
+    const b = harness({ sipAnswerDelayMs: 1_000 });
     await b.request('INVITE', { callId: 'c2', ...offer });
     await b.request('UPDATE', { callId: 'c2', toTag: tagOf(b.last(), 'to'), cseq: 2, ...offer });
     expect(b.last()).toMatchObject({ status: 500, method: 'UPDATE' });
@@ -94,11 +94,11 @@ describe('within a call', () => {
   });
 
   test('a BYE while ringing ends the call with 487; a crossing BYE gets 200', async () => {
-    const a = lab({ sipAnswerDelayMs: 1_000 });
+    const a = harness({ sipAnswerDelayMs: 1_000 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     await a.request('BYE', { callId: 'c1', toTag: tagOf(a.last(), 'to'), cseq: 2 });
     expect(starts(a)).toEqual(['180 INVITE', '200 BYE', '487 INVITE']);
-    const b = lab();
+    const b = harness();
     const toTag = await establishCall(b, 'c2', offer);
     endCalls(b);
     await b.request('BYE', { callId: 'c2', toTag, cseq: 2 });
@@ -108,7 +108,7 @@ describe('within a call', () => {
   });
 
   test('100rel: the 180 is retransmitted until its PRACK, the answer waits for it, and a wrong PRACK gets 481', async () => {
-    const a = lab();
+    const a = harness();
     await a.request('INVITE', { callId: 'c1', ...withSdp(sdpText(), 'Require: 100rel') });
     expect(header(a.last(), 'rseq')).toBe('1');
     expect(header(a.last(), 'require')).toBe('100rel');
@@ -118,7 +118,7 @@ describe('within a call', () => {
     await a.request('PRACK', { callId: 'c1', toTag, cseq: 2, headers: ['RAck: 2 1 INVITE'] });
     await a.request('PRACK', { callId: 'c1', toTag, cseq: 3, headers: ['RAck: 1 1 INVITE'] });
     expect(starts(a).slice(3)).toEqual(['481 PRACK', '200 PRACK', '200 INVITE']);
-    const never = lab();
+    const never = harness();
     await never.request('INVITE', { callId: 'c1', ...withSdp(sdpText(), 'Require: 100rel') });
     await never.clock.advance(32_000);
     expect(starts(never).at(-1)).toBe('504 INVITE');
@@ -126,7 +126,7 @@ describe('within a call', () => {
   });
 
   test('session timers: a caller that fails to refresh is disconnected, and one that refreshes is not', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 90'));
     expect(a.sent[1]!.text).toMatch(/^Session-Expires: 90;refresher=uac\r$/m);
     expect(a.sent[1]!.text).toMatch(/^Require: timer\r$/m);
@@ -140,7 +140,7 @@ describe('within a call', () => {
   });
 
   test('session timers: with refresher=uas the server sends UPDATE at half the interval, until one fails', async () => {
-    const a = lab();
+    const a = harness();
     await establishCall(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 120;refresher=uas'));
     const answerUpdate = (status: string): Promise<void> =>
       a.receive(`SIP/2.0 ${status}\r\n${a.last().text.split('\r\n').slice(1).join('\r\n')}`);

@@ -19,10 +19,10 @@ import { header, rtp, sdpText, senderReport, withSdp } from '../../support/sip/t
 const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const lab of labs.splice(0)) lab.close();
+  for (const harness of labs.splice(0)) harness.close();
 });
 
-function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
   const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
@@ -50,7 +50,7 @@ const sequenceOf = (packet: Buffer): number => packet.readUInt16BE(2);
 
 describe('echo', () => {
   test('a packet is echoed unchanged', async () => {
-    const a = lab();
+    const a = harness();
     const one = await call(a, 40_000);
     const packet = rtp({ sequence: 7, payload: Uint8Array.of(1, 2, 3) });
     one.send(packet);
@@ -60,7 +60,7 @@ describe('echo', () => {
   });
 
   test('rejected packets are counted by kind: unknown source, truncated, wrong version, wrong payload type, on hold, unexpected RTCP', async () => {
-    const a = lab();
+    const a = harness();
     const one = await call(a, 40_000);
     one.send(rtp({ sequence: 1 }), 40_002);
     one.send(rtp({ sequence: 1 }).subarray(0, 11));
@@ -84,7 +84,7 @@ describe('echo', () => {
   });
 
   test('nothing is sent on hold, after the call, or with sipMedia none', async () => {
-    const a = lab();
+    const a = harness();
     const one = await call(a, 40_000);
     await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
     await a.request('ACK', { callId: 'c40000', toTag: one.toTag, cseq: 2 });
@@ -100,7 +100,7 @@ describe('echo', () => {
 
 describe('impairments', () => {
   test('loss, duplication and reordering: the seed determines the outcome of the nth packet', async () => {
-    const a = lab({ rtpLossRate: 0.2, rtpDuplicateRate: 0.2, rtpReorderRate: 0.2, seed: 3 });
+    const a = harness({ rtpLossRate: 0.2, rtpDuplicateRate: 0.2, rtpReorderRate: 0.2, seed: 3 });
     const one = await call(a, 40_000);
     const expected: number[] = [];
     const fates = { rtpLoss: 0, rtpDuplicate: 0, rtpReorder: 0 };
@@ -126,7 +126,7 @@ describe('impairments', () => {
   });
 
   test('delay: packets arrive late, in order and with their original contents', async () => {
-    const a = lab({ rtpDelayMs: 40 });
+    const a = harness({ rtpDelayMs: 40 });
     const one = await call(a, 40_000);
     for (let sequence = 0; sequence < 3; sequence += 1) {
       one.send(rtp({ sequence, payload: Uint8Array.of(sequence) }));
@@ -146,7 +146,7 @@ describe('impairments', () => {
 
 describe('forwarding', () => {
   test('reaches all other participants with the same SSRC and their payload type, except those on hold or without the codec', async () => {
-    const a = lab({ sipMedia: 'forward' });
+    const a = harness({ sipMedia: 'forward' });
     const one = await call(a, 40_000, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2'] });
     const two = await call(a, 40_100, { formats: '96', audio: ['a=rtpmap:96 opus/48000/2'] });
     const held = await call(a, 40_200, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2', 'a=sendonly'] });
@@ -157,7 +157,7 @@ describe('forwarding', () => {
   });
 
   test('allows three concurrent speakers; a slot is freed by silence or when its holder leaves', async () => {
-    const a = lab({ sipMedia: 'forward' });
+    const a = harness({ sipMedia: 'forward' });
     const talkers = [];
     for (let index = 0; index < 5; index += 1) talkers.push(await call(a, 40_000 + 10 * index));
     const [first, second, third, fourth, listener] = talkers as [
@@ -187,7 +187,7 @@ describe('forwarding', () => {
 
 describe('tone', () => {
   test('50 G.711 packets per second with advancing sequence numbers and timestamps, from the answer to the end', async () => {
-    const a = lab({ sipMedia: 'tone' });
+    const a = harness({ sipMedia: 'tone' });
     const one = await call(a, 40_000, { formats: '8' });
     await a.clock.advance(1_010);
     const heard = one.heard();
@@ -208,7 +208,7 @@ describe('tone', () => {
 
 describe('RTCP', () => {
   test('a sender report gets an immediate reception report, with LSR for the round-trip time', async () => {
-    const a = lab();
+    const a = harness();
     const one = await call(a, 40_000);
     for (const sequence of [65_534, 65_535, 1, 2]) one.send(rtp({ sequence, ssrc: 0xcafe }));
     one.send(senderReport(0xcafe, 0x11112222, 0x33334444), 40_001, one.bridgePort + 1);
@@ -225,7 +225,7 @@ describe('RTCP', () => {
   });
 
   test('is multiplexed on the RTP port if offered; a BYE gets no response, and invalid packets are counted', async () => {
-    const a = lab();
+    const a = harness();
     const one = await call(a, 40_000, { audio: ['a=rtcp-mux'] });
     one.send(senderReport(1, 2, 3));
     expect(one.heard().map((packet) => packet[1])).toEqual([201]);
@@ -269,7 +269,7 @@ describe('the advertised address when the target listens on all interfaces', () 
 
 describe('ports', () => {
   test('are dedicated and reused; above sipPortsMax, streams from different addresses share them', async () => {
-    const a = lab({ sipPortsMax: 2 });
+    const a = harness({ sipPortsMax: 2 });
     const one = await call(a, 40_000);
     const two = await call(a, 40_100);
     expect([one.bridgePort % 2, two.bridgePort - one.bridgePort]).toEqual([0, 2]);
@@ -287,7 +287,7 @@ describe('ports', () => {
   });
 
   test('a shared port takes one stream per address, so a third call from it gets 503', async () => {
-    const a = lab({ sipPortsMax: 2 });
+    const a = harness({ sipPortsMax: 2 });
     for (const callId of ['c1', 'c2', 'c3']) await a.request('INVITE', { callId, ...withSdp(sdpText()) });
     const finals = a.sent.filter(({ status }) => status >= 200);
     expect(finals.map(({ status }) => status)).toEqual([200, 200, 503]);

@@ -9,10 +9,10 @@ import { header, type ReceivedSipMessage, sdpText, withSdp } from '../../support
 const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const lab of labs.splice(0)) lab.close();
+  for (const harness of labs.splice(0)) harness.close();
 });
 
-function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
   const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
@@ -37,7 +37,7 @@ const contacts = (message: ReceivedSipMessage): string[] => message.headers.get(
 
 describe('bindings', () => {
   test('added, refreshed, listed, expired, removed', async () => {
-    const a = lab();
+    const a = harness();
     const first = await register(a, { cseq: 1, headers: ['Contact: <sip:alice@192.0.2.9:5060>', 'Expires: 60'] });
     expect(contacts(first)).toEqual(['<sip:alice@192.0.2.9:5060>;expires=60']);
     await a.clock.advance(20_000);
@@ -58,7 +58,7 @@ describe('bindings', () => {
     ['an invalid contact', 400, ['Contact: <<nobody>>'], /^CSeq/m],
     ['unknown extension', 420, ['Contact: <sip:a@192.0.2.9>', 'Require: time-travel'], /^Unsupported: time-travel\r$/m],
   ])('%s: %i, and nothing is changed', async (_name, status, headers, expected) => {
-    const a = lab();
+    const a = harness();
     await register(a, { cseq: 1, headers: ['Contact: <sip:first@192.0.2.9>'] });
     expect((await register(a, { cseq: 2, headers })).status).toBe(status);
     expect(a.last().text).toMatch(expected);
@@ -66,7 +66,7 @@ describe('bindings', () => {
   });
 
   test('an older request of the same Call-ID changes nothing; another Call-ID may', async () => {
-    const a = lab();
+    const a = harness();
     await register(a, { cseq: 5, headers: ['Contact: <sip:a@192.0.2.9>'] });
     expect((await register(a, { cseq: 4, headers: ['Contact: <sip:a@192.0.2.9>;expires=0'] })).status).toBe(500);
     expect((await register(a, { callId: 'r2', cseq: 1, headers: ['Contact: <sip:a@192.0.2.9>;expires=0'] })).status).toBe(200);
@@ -75,8 +75,8 @@ describe('bindings', () => {
 
   test('limits: 20 contacts per user and sipBindingsMax in total; a refresh is not a new binding', async () => {
     const many = Array.from({ length: 21 }, (_, index) => `<sip:a@192.0.2.9:${6000 + index}>`).join(', ');
-    expect((await register(lab(), { cseq: 1, headers: [`Contact: ${many}`] })).status).toBe(503);
-    const a = lab({ sipBindingsMax: 1 });
+    expect((await register(harness(), { cseq: 1, headers: [`Contact: ${many}`] })).status).toBe(503);
+    const a = harness({ sipBindingsMax: 1 });
     await register(a, { cseq: 1, headers: ['Contact: <sip:a@192.0.2.9>'] });
     expect((await register(a, { callId: 'r2', cseq: 1, to: 'sip:bob@192.0.2.1', headers: ['Contact: <sip:b@192.0.2.9>'] })).status).toBe(
       503,
@@ -85,7 +85,7 @@ describe('bindings', () => {
   });
 
   test('an INVITE to a registered user gets a 302 until the binding expires', async () => {
-    const a = lab();
+    const a = harness();
     await register(a, { cseq: 1, headers: ['Contact: <sip:alice@192.0.2.10:5062>;expires=60'] });
     const call = { uri: ALICE, ...withSdp(sdpText()) };
     await a.request('INVITE', { callId: 'c1', ...call });
@@ -114,7 +114,7 @@ describe('digest', () => {
   const contact = 'Contact: <sip:alice@192.0.2.9>';
 
   test.each(['md5', 'sha-256'] as const)('%s: challenge, valid, wrong, stale and foreign credentials', async (sipAuth) => {
-    const a = lab({ sipAuth, sipNonceMs: 60_000, sipPassword: 'pass' });
+    const a = harness({ sipAuth, sipNonceMs: 60_000, sipPassword: 'pass' });
     const challenged = await register(a, { cseq: 1, headers: [contact] });
     expect(challenged.status).toBe(401);
     const challenge = header(challenged, 'www-authenticate');
@@ -138,7 +138,7 @@ describe('digest', () => {
   });
 
   test('new INVITEs are challenged, requests within the call and OPTIONS are not', async () => {
-    const a = lab({ sipAuth: 'md5' });
+    const a = harness({ sipAuth: 'md5' });
     await a.request('OPTIONS', { callId: 'o1' });
     expect(a.last().status).toBe(200);
     const { headers = [], body } = withSdp(sdpText());
@@ -154,7 +154,7 @@ describe('digest', () => {
   });
 
   test('sipAuthLoop: 401 whatever the credentials, counted', async () => {
-    const a = lab({ sipAuth: 'md5', sipAuthLoop: 'on' });
+    const a = harness({ sipAuth: 'md5', sipAuthLoop: 'on' });
     for (let cseq = 1; cseq <= 3; cseq += 1) {
       const challenge = cseq === 1 ? '' : header(a.last(), 'www-authenticate');
       const more = challenge === '' ? [] : [authorization(challenge, 'REGISTER', REGISTRAR, 'secret', 'md5')];

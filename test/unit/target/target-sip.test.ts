@@ -11,10 +11,10 @@ import { dtmfPackets, header, requestText, sdpText, tagOf, withSdp } from '../..
 const labs: TargetSipHarness[] = [];
 
 afterEach(() => {
-  for (const lab of labs.splice(0)) lab.close();
+  for (const harness of labs.splice(0)) harness.close();
 });
 
-function lab(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
+function harness(...init: Parameters<typeof createTargetSipHarness>): TargetSipHarness {
   const made = createTargetSipHarness(...init);
   labs.push(made);
   return made;
@@ -26,7 +26,7 @@ const sip = ({ service }: TargetSipHarness) => service.counters.sip;
 
 describe('a call', () => {
   test('rings, is answered, is confirmed, and ends with the BYE of the caller', async () => {
-    const a = lab({ sipAnswerDelayMs: 100 });
+    const a = harness({ sipAnswerDelayMs: 100 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     expect(starts(a)).toEqual(['180 INVITE']);
     expect(a.service.counters.participants.active).toBe(1);
@@ -50,7 +50,7 @@ describe('a call', () => {
   });
 
   test('the 200 is retransmitted with exponential backoff until its ACK', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer, false);
     const times: number[] = [];
     for (let ms = 0; ms < 12_000; ms += 500) {
@@ -66,7 +66,7 @@ describe('a call', () => {
   });
 
   test('without an ACK it is ended after 32 s with a BYE, which is retransmitted until a response arrives', async () => {
-    const a = lab();
+    const a = harness();
     await establishCall(a, 'c1', offer, false);
     await a.clock.advance(32_000);
     const bye = a.last();
@@ -82,7 +82,7 @@ describe('a call', () => {
   });
 
   test('a retransmitted request gets the previous response and is not processed again', async () => {
-    const a = lab();
+    const a = harness();
     for (let count = 0; count < 3; count += 1) await a.request('INVITE', { callId: 'c1', ...offer });
     expect(starts(a)).toEqual(['180 INVITE', '200 INVITE', '200 INVITE', '200 INVITE']);
     expect(new Set(a.sent.slice(1).map(({ text }) => text)).size).toBe(1);
@@ -95,7 +95,7 @@ describe('a call', () => {
   });
 
   test('CANCEL gets 200 and the INVITE 487, retransmitted until its ACK; a late or unmatched CANCEL changes nothing', async () => {
-    const a = lab({ sipAnswerDelayMs: 5_000 });
+    const a = harness({ sipAnswerDelayMs: 5_000 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     await a.request('CANCEL', { callId: 'c1' });
     expect(starts(a)).toEqual(['180 INVITE', '200 CANCEL', '487 INVITE']);
@@ -109,7 +109,7 @@ describe('a call', () => {
     expect(a.service.counters.participants.active).toBe(0);
     await a.request('CANCEL', { callId: 'never' });
     expect(starts(a).at(-1)).toBe('481 CANCEL');
-    const b = lab();
+    const b = harness();
     await establishCall(b, 'c2', offer);
     await b.request('CANCEL', { callId: 'c2' });
     expect(starts(b).slice(-1)).toEqual(['200 CANCEL']);
@@ -117,7 +117,7 @@ describe('a call', () => {
   });
 
   test('wrong tags get 481, an old CSeq 500, and stray responses are counted; the call continues', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     await a.request('BYE', { callId: 'c1', toTag, cseq: 2, fromTag: 'stranger' });
     await a.request('BYE', { callId: 'c1', toTag: 'guess', cseq: 3 });
@@ -131,7 +131,7 @@ describe('a call', () => {
   });
 
   test('an INVITE without an offer gets one, and the ACK carries the answer; without an answer the call ends', async () => {
-    const a = lab();
+    const a = harness();
     await a.request('INVITE', { callId: 'c1', headers: ['Contact: <sip:caller@192.0.2.9>'] });
     expect(a.last().body).toMatch(/m=audio \d+ RTP\/AVP 0 8 101/);
     await a.request('ACK', { callId: 'c1', toTag: tagOf(a.last(), 'to'), ...withSdp(sdpText({ formats: '8', port: 41_000 })) });
@@ -145,7 +145,7 @@ describe('a call', () => {
   });
 
   test('the BYE follows the route set to the remote target', async () => {
-    const a = lab();
+    const a = harness();
     const routes = ['Record-Route: <sip:p1.test;lr>, <sip:p2.test;lr>'];
     await establishCall(a, 'c1', { ...offer, headers: [...offer.headers!, ...routes] });
     expect(header(a.last(), 'record-route')).toBe('<sip:p1.test;lr>, <sip:p2.test;lr>');
@@ -180,7 +180,7 @@ describe('rejections of an INVITE', () => {
     ['a session interval below 90 s', 422, withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 60'), /^Min-SE: 90\r$/m],
   ];
   test.each(cases)('%s: %i', async (_name, status, parts, expected = /^CSeq: 1 INVITE/m) => {
-    const a = lab();
+    const a = harness();
     await a.request('INVITE', { callId: 'c1', ...parts });
     expect(starts(a)).toEqual([`${status} INVITE`]);
     expect(a.last().text).toMatch(expected);
@@ -190,11 +190,11 @@ describe('rejections of an INVITE', () => {
   });
 
   test('a full meeting gets 486, and a full bridge 503 with Retry-After', async () => {
-    const full = lab({ participantsMax: 1 });
+    const full = harness({ participantsMax: 1 });
     await establishCall(full, 'c1', offer);
     await full.request('INVITE', { callId: 'c2', ...offer });
     expect(full.last().status).toBe(486);
-    const busy = lab({ sipCallsMax: 1 });
+    const busy = harness({ sipCallsMax: 1 });
     await establishCall(busy, 'c1', offer);
     await busy.request('INVITE', { callId: 'c2', ...offer });
     expect(busy.last().status).toBe(503);
@@ -202,7 +202,7 @@ describe('rejections of an INVITE', () => {
   });
 
   test('unsupported methods get 405 and unknown ones 501; OPTIONS lists the capabilities', async () => {
-    const a = lab();
+    const a = harness();
     for (const method of ['SUBSCRIBE', 'REFER', 'PUBLISH', 'DANCE', 'OPTIONS']) await a.request(method, { callId: method });
     expect(starts(a)).toEqual(['405 SUBSCRIBE', '405 REFER', '405 PUBLISH', '501 DANCE', '200 OPTIONS']);
     for (const message of a.sent) expect(header(message, 'allow')).toContain('UPDATE');
@@ -212,7 +212,7 @@ describe('rejections of an INVITE', () => {
 
   test('sipRejectRate and sipSilentRate: the seed determines the outcome of the nth request', async () => {
     const settings = { sipRejectRate: 0.3, sipSilentRate: 0.2, seed: 5 };
-    const a = lab(settings);
+    const a = harness(settings);
     const expected: string[] = [];
     for (let index = 0; index < 60; index += 1) {
       const draw = drawAt(5, RANDOM_STREAMS.sipFate, index);
@@ -240,7 +240,7 @@ describe('a PIN', () => {
   };
 
   test('by INFO: the caller joins only after the correct PIN', async () => {
-    const a = lab({ sipPin: 'required' });
+    const a = harness({ sipPin: 'required' });
     const toTag = await establishCall(a, 'c1', offer);
     expect(a.meeting.participants.size).toBe(0);
     await info(a, toTag, `${a.meeting.passcode}#`);
@@ -250,7 +250,7 @@ describe('a PIN', () => {
   });
 
   test('by telephone events: each key counts once, however many packets carry it', async () => {
-    const a = lab({ sipPin: 'required' });
+    const a = harness({ sipPin: 'required' });
     await establishCall(a, 'c1', offer);
     const from = a.network.address('127.0.0.1', 40_000);
     for (const [index, digit] of [...a.meeting.passcode, '#'].entries()) {
@@ -261,7 +261,7 @@ describe('a PIN', () => {
   });
 
   test('that is wrong or missing ends the call with a BYE that gives the reason', async () => {
-    const a = lab({ sipPin: 'required', sipPinMs: 5_000 });
+    const a = harness({ sipPin: 'required', sipPinMs: 5_000 });
     await info(a, await establishCall(a, 'c1', offer), '12#');
     expect(header(a.last(), 'reason')).toBe('SIP;cause=403;text="wrong PIN"');
     await establishCall(a, 'c2', offer);
@@ -272,7 +272,7 @@ describe('a PIN', () => {
   });
 
   test('INFO gets 400 for an invalid digit, 415 for another content type, and 200 if empty', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     const send = (cseq: number, type: string, body: string): Promise<void> =>
       a.request('INFO', { callId: 'c1', toTag, cseq, headers: type === '' ? [] : [`Content-Type: ${type}`], body });
@@ -287,7 +287,7 @@ describe('a PIN', () => {
 
 describe('calls that the target ends', () => {
   test('sipDropAfterMs', async () => {
-    const a = lab({ sipDropAfterMs: 3_000 });
+    const a = harness({ sipDropAfterMs: 3_000 });
     await establishCall(a, 'c1', offer);
     await a.clock.advance(2_999);
     expect(sip(a).calls.active).toBe(1);
@@ -297,7 +297,7 @@ describe('calls that the target ends', () => {
   });
 
   test('the BYE waits for the ACK (RFC 3261, 15)', async () => {
-    const a = lab({ sipDropAfterMs: 10 });
+    const a = harness({ sipDropAfterMs: 10 });
     const toTag = await establishCall(a, 'c1', offer, false);
     await a.clock.advance(100);
     expect(starts(a)).not.toContain('request BYE');
@@ -306,7 +306,7 @@ describe('calls that the target ends', () => {
   });
 
   test('the participant is removed with the meeting, and only once', async () => {
-    const a = lab();
+    const a = harness();
     const toTag = await establishCall(a, 'c1', offer);
     expect(endMeeting(a.service, a.meeting.id).ok).toBe(true);
     expect(a.service.counters.participants.active).toBe(0);

@@ -118,11 +118,11 @@ export const quiltClient: JourneyClient = (steps, recorder) =>
     const hosts = ['127.0.0.1', 'login.shop.localhost', 'www.shop.localhost', 'other.localhost'];
     const targets = hosts.flatMap((host) => recorder.ports.map((port) => `${host}:${port}`));
     const folder = Object.values(steps.find(({ files }) => files !== undefined)?.files ?? {})[0];
-    const lab = await startWorkerHarness({
+    const harness = await startWorkerHarness({
       scenario,
       targets,
       ...(folder === undefined ? {} : { scenarioFolder: folder.replace(/\/[^/]*$/, '') }),
     });
-    await lab.runAll();
-    await lab.close();
+    await harness.runAll();
+    await harness.close();
   });

@@ -6,12 +6,12 @@ import type { Cloud, CloudType } from '../../../../bootstrap/cloud.ts';
 import { missingRoles } from '../../../../node/app/launch/artifact-role.ts';
 
 const NO_ROLE = { code: 'QUILT_AWS_ROLE', message: 'no role' } as const;
-const asked: string[] = [];
+const requested: string[] = [];
 const clouds: Readonly<Record<string, { boot: CloudType['boot']; checkRole?: Cloud['checkRole'] }>> = {
   aws: {
     boot: 'cloud-init',
     async checkRole(region) {
-      asked.push(region);
+      requested.push(region);
       return region === 'us-east-1' ? [NO_ROLE] : [];
     },
   },
@@ -27,7 +27,7 @@ const places = ['aws:us-east-1', 'aws:us-east-1', 'aws:eu-central-1', 'gce:europ
 it('rejects instances without a role, and notes providers that do not support roles', async () => {
   const { problems, notes } = await missingRoles(open, places, { artifacts: 's3://bucket/runs' });
   expect(problems).toEqual([NO_ROLE]);
-  expect(asked).toEqual(['us-east-1', 'eu-central-1']);
+  expect(requested).toEqual(['us-east-1', 'eu-central-1']);
   expect(notes).toEqual([expect.stringMatching(/^gce: .*s3:\/\/bucket\/runs/)]);
 });
 

@@ -21,7 +21,7 @@ interface Fixture {
   readonly one: MemoryCloud;
   readonly machines: LaunchTeardown;
   /** The result of the teardown, once it has finished. */
-  readonly said: string[];
+  readonly printed: string[];
   end(): void;
 }
 
@@ -38,13 +38,13 @@ async function setUp({ isTwoSilent = false } = {}): Promise<Fixture> {
   const journal = { write() {}, remove() {} };
   const fleet: FleetComponents = { clouds, journal, sleep: (ms) => wait(clock, ms), wallNowMs: () => clock.nowMs() };
   const machines = createLaunchTeardown(fleet, record);
-  const said: string[] = [];
-  const end = (): void => void machines.end(true).then((left) => said.push(left.map(({ code }) => code).join() || 'all gone'));
-  return { clock, one, machines, said, end };
+  const printed: string[] = [];
+  const end = (): void => void machines.end(true).then((left) => printed.push(left.map(({ code }) => code).join() || 'all gone'));
+  return { clock, one, machines, printed, end };
 }
 
 it('waits for instances to shut down, and terminates them immediately on a forced stop', async () => {
-  const { clock, one, machines, said, end } = await setUp();
+  const { clock, one, machines, printed, end } = await setUp();
   end();
   await clock.advance(20_000);
   expect(one.machines.size).toBe(2);
@@ -52,40 +52,40 @@ it('waits for instances to shut down, and terminates them immediately on a force
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   await clock.advance(10_000);
-  expect(said).toEqual(['all gone']);
+  expect(printed).toEqual(['all gone']);
 });
 
 it('can start terminating before the run has ended, because a canceled job has only seconds', async () => {
-  const { clock, one, machines, said, end } = await setUp();
+  const { clock, one, machines, printed, end } = await setUp();
   machines.terminateNow();
   await clock.advance(0);
   expect(one.machines.size).toBe(0);
   end();
   await clock.advance(10_000);
-  expect(said).toEqual(['all gone']);
+  expect(printed).toEqual(['all gone']);
 });
 
 it('terminates the instances of one provider while another is unresponsive, and can be abandoned', async () => {
-  const { clock, one, machines, said, end } = await setUp({ isTwoSilent: true });
+  const { clock, one, machines, printed, end } = await setUp({ isTwoSilent: true });
   end();
   await clock.advance(30_000);
-  expect([one.machines.size, said]).toEqual([0, []]);
+  expect([one.machines.size, printed]).toEqual([0, []]);
   await clock.advance(3_600_000);
-  expect(said).toEqual([]);
+  expect(printed).toEqual([]);
   machines.giveUp();
   await clock.advance(0);
-  expect(said).toEqual(['QUILT_FLEET_LEFT']);
+  expect(printed).toEqual(['QUILT_FLEET_LEFT']);
 });
 
 it('sends the termination requests before it is abandoned', async () => {
-  const { clock, machines, said, end } = await setUp({ isTwoSilent: true });
+  const { clock, machines, printed, end } = await setUp({ isTwoSilent: true });
   machines.terminateNow();
   machines.giveUp();
   end();
   await clock.advance(4_000);
-  expect(said).toEqual([]);
+  expect(printed).toEqual([]);
   await clock.advance(1_000);
-  expect(said).toEqual(['QUILT_FLEET_LEFT']);
+  expect(printed).toEqual(['QUILT_FLEET_LEFT']);
 });
 
 it('turns a pass into a failure if instances may remain, and keeps any other failure', () => {

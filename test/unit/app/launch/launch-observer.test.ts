@@ -149,12 +149,12 @@ describe('a committee of three', () => {
       uploadKey: '00',
       identity,
     }));
-    const said: string[] = [];
+    const printed: string[] = [];
     const fleet = {
       clouds: new Map([['local', { ...memoryCloud({ capacity: 0 }), list: async () => ok(instances) }]]),
       sleep: () => new Promise<void>((done) => setImmediate(done)),
       wallNowMs: () => 0,
-      onProgress: (line: string) => void said.push(line),
+      onProgress: (line: string) => void printed.push(line),
     };
     const bundle = { path: '/dev/null', sizeBytes: 0, sha256: '' };
     const ready = await uploadToCommittee({ fleet, size: 3, signal: new AbortController().signal }, members, {
@@ -162,13 +162,13 @@ describe('a committee of three', () => {
       bundle,
       waitMs: 1,
     });
-    return { ready, said };
+    return { ready, printed };
   }
 
   it('starts without a member that fails to boot', async () => {
-    const { ready, said } = await upload(['running', 'gone', 'running']);
+    const { ready, printed } = await upload(['running', 'gone', 'running']);
     expect(ready).toMatchObject({ ok: true, value: [{ instance: { id: 'i-0' } }, { instance: { id: 'i-2' } }] });
-    expect(said).toEqual([expect.stringContaining('i-1 terminated while booting')]);
+    expect(printed).toEqual([expect.stringContaining('i-1 terminated while booting')]);
   });
 
   it('fails the launch without a majority', async () => {

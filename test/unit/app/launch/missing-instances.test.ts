@@ -72,18 +72,18 @@ it('reports while the instances still exist and again at the end, but not after 
       meshPort: 4001,
     });
   const lines = ['none of 1 instance has downloaded the program: check that TCP port 4002 is open at h', '  openstack console log show 7f'];
-  const said: string[] = [];
+  const printed: string[] = [];
   const patient = watched();
-  patient.watch((text) => said.push(text));
+  patient.watch((text) => printed.push(text));
   vi.advanceTimersByTime(200_000);
-  expect(said).toEqual([]);
+  expect(printed).toEqual([]);
   vi.advanceTimersByTime(100_000);
-  expect(said).toEqual(lines);
+  expect(printed).toEqual(lines);
   patient.end('forming', 1);
   expect(patient.lines()).toEqual(lines);
   const hasty = watched();
-  hasty.watch((text) => said.push(text));
+  hasty.watch((text) => printed.push(text));
   hasty.end('forming', 1);
   vi.advanceTimersByTime(600_000);
-  expect([hasty.lines(), said.length]).toEqual([[], 2]);
+  expect([hasty.lines(), printed.length]).toEqual([[], 2]);
 });

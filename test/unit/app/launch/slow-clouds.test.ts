@@ -8,8 +8,8 @@ import { createManualRuntimeClock } from '../../../support/manual-runtime-clock.
 
 it('is silent for fast responses, and reports slow ones after five seconds and then every minute', async () => {
   const clock = createManualRuntimeClock();
-  const said: string[] = [];
-  const telling = createCloudWaitMessages({ clock, print: (text) => said.push(text) });
+  const printed: string[] = [];
+  const telling = createCloudWaitMessages({ clock, print: (text) => printed.push(text) });
   const answer = Promise.withResolvers<readonly []>();
   const slow: Cloud = { ...memoryCloud({ capacity: 1 }), validate: () => answer.promise };
   const cloud = telling('aws', slow);
@@ -17,13 +17,13 @@ it('is silent for fast responses, and reports slow ones after five seconds and t
   expect(await cloud.list({ region: 'us-east-1', runId: null })).toEqual({ ok: true, value: [] });
   const both = [cloud.validate(order), cloud.validate(order)];
   await clock.advance(4_900);
-  expect(said).toEqual([]);
+  expect(printed).toEqual([]);
   await clock.advance(100);
-  expect(said).toEqual(['waiting for aws us-east-1 to validate the request: 5 s so far']);
+  expect(printed).toEqual(['waiting for aws us-east-1 to validate the request: 5 s so far']);
   await clock.advance(60_000);
-  expect(said.slice(1)).toEqual(['waiting for aws us-east-1 to validate the request: 65 s so far']);
+  expect(printed.slice(1)).toEqual(['waiting for aws us-east-1 to validate the request: 65 s so far']);
   answer.resolve([]);
   expect(await Promise.all(both)).toEqual([[], []]);
   await clock.advance(600_000);
-  expect(said).toHaveLength(2);
+  expect(printed).toHaveLength(2);
 });

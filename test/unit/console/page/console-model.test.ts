@@ -125,25 +125,25 @@ it('shows the open view in the title instead of the watched run', () => {
 
 describe('the run status', () => {
   const session = { version: '1', mode: 'catapult', swarmId: null, canSteer: true } as unknown as SessionView;
-  const said = (): string => {
+  const statusText = (): string => {
     const model = { ...currentModel(), session };
     return `${runStatusOf(model)}: ${footerTextOf(model)}`;
   };
 
   it('is consistent in header, cards and footer', () => {
-    expect(said(), 'a previous run, with nothing started').toBe(`over: run ${ended.run.runId} · run over`);
+    expect(statusText(), 'a previous run, with nothing started').toBe(`over: run ${ended.run.runId} · run over`);
     applyMessage(forming);
-    expect(said()).toBe('forming: a swarm is forming');
+    expect(statusText()).toBe('forming: a swarm is forming');
     applyMessage({ ...forming, isForming: false });
-    expect(said()).toBe('none: no swarm');
+    expect(statusText()).toBe('none: no swarm');
     applyMessage(state('r2'));
-    expect(said()).toBe('live: run r2');
+    expect(statusText()).toBe('live: run r2');
     const { live } = currentModel();
     if (live !== null) updateModel({ live: { ...live, board: { ...live.board, phase: 'forming' } } });
-    expect(said()).toBe('forming: a swarm is forming');
+    expect(statusText()).toBe('forming: a swarm is forming');
     applyMessage({ ...forming, isForming: false });
-    expect(said()).toBe('away: run r2');
+    expect(statusText()).toBe('away: run r2');
     applyMessage({ ...forming, isForming: false, isOver: true });
-    expect(said()).toBe('over: run r2 · run over');
+    expect(statusText()).toBe('over: run r2 · run over');
   });
 });

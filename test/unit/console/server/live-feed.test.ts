@@ -183,17 +183,17 @@ it('keeps the better of two reports of a run, regardless of order', async () => 
   const { news } = watcher();
   await turn();
   swarm.status = async () => gone;
-  const told = async (report: Result<RunReport>): Promise<unknown[]> => {
+  const published = async (report: Result<RunReport>): Promise<unknown[]> => {
     news();
     swarm.report = async () => report;
     await turn();
     return news().flatMap((message) => (message.type === 'report' ? [message.summary.run] : []));
   };
-  expect(await told(reportOf(3, { runId: 'r0' })), 'a report of another run').toEqual([]);
-  expect(await told(reportOf(3, { madeAloneBy: 'one' }))).toEqual([{ runId: 'r1', madeAloneBy: 'one' }]);
-  expect(await told(reportOf(2, { madeAloneBy: 'two' }))).toEqual([]);
-  expect(await told(reportOf(2, {}))).toEqual([{ runId: 'r1' }]);
-  expect(await told(reportOf(9, { madeAloneBy: 'one' }))).toEqual([]);
+  expect(await published(reportOf(3, { runId: 'r0' })), 'a report of another run').toEqual([]);
+  expect(await published(reportOf(3, { madeAloneBy: 'one' }))).toEqual([{ runId: 'r1', madeAloneBy: 'one' }]);
+  expect(await published(reportOf(2, { madeAloneBy: 'two' }))).toEqual([]);
+  expect(await published(reportOf(2, {}))).toEqual([{ runId: 'r1' }]);
+  expect(await published(reportOf(9, { madeAloneBy: 'one' }))).toEqual([]);
 });
 
 it('announces a started run immediately, before it has any data', async () => {
@@ -259,20 +259,20 @@ it('sends changes of the started command to operators, including late ones', asy
   let started: StartedProcessView | null = null;
   const { turn, watcher } = createHarness({}, () => started);
   const { news } = watcher();
-  const told = async (): Promise<StartedProcessView[]> => {
+  const published = async (): Promise<StartedProcessView[]> => {
     await turn();
     return news().flatMap((message) => (message.type === 'started' ? [message.started] : []));
   };
-  expect(await told()).toEqual([]);
+  expect(await published()).toEqual([]);
   started = begun;
-  expect(await told()).toEqual([begun]);
-  expect(await told(), 'nothing new').toEqual([]);
+  expect(await published()).toEqual([begun]);
+  expect(await published(), 'nothing new').toEqual([]);
   started = { ...begun, said: ['launching 2 machines'] };
-  expect(await told()).toEqual([started]);
+  expect(await published()).toEqual([started]);
   expect(watcher().news()).toContainEqual({ type: 'started', started });
   const reader = watcher(false);
   started = { ...begun, said: ['2 machines are starting'] };
-  expect(await told()).toEqual([started]);
+  expect(await published()).toEqual([started]);
   expect(typesOf(reader.news()), 'a read-only client').not.toContain('started');
 });
 
@@ -307,19 +307,19 @@ it('sends all events once, then only new ones, and all again when T0 is known', 
 });
 
 it('requests the full timeline from a successor again after it has caught up', async () => {
-  const asked: (number | undefined)[] = [];
+  const requestedFromMs: (number | undefined)[] = [];
   const answerOf = (node: string) => async (fromMs: number | undefined) => {
-    asked.push(fromMs);
+    requestedFromMs.push(fromMs);
     return ok({ ...timelineOf(8000, 9000), node, notes: [] });
   };
   const { swarm, turn, watcher } = createHarness({ status: async () => statusIn('running'), timeline: answerOf('a') });
   watcher();
   for (let look = 0; look < 40; look++) await turn();
-  expect(asked.map((fromMs) => fromMs === undefined).lastIndexOf(true), 'only at first').toBe(0);
-  asked.length = 0;
+  expect(requestedFromMs.map((fromMs) => fromMs === undefined).lastIndexOf(true), 'only at first').toBe(0);
+  requestedFromMs.length = 0;
   swarm.timeline = answerOf('b');
   for (let look = 0; look < 40; look++) await turn();
-  expect(asked.flatMap((fromMs, look) => (fromMs === undefined ? [look] : []))).toEqual([5, 15, 30]);
+  expect(requestedFromMs.flatMap((fromMs, look) => (fromMs === undefined ? [look] : []))).toEqual([5, 15, 30]);
 });
 
 it('loads the stored final seconds once when the swarm stops responding', async () => {

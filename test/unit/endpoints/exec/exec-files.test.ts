@@ -21,9 +21,9 @@ it('bundles the files named in command, settings and environment, and the media 
     targets: ['127.0.0.1:9'],
   });
   const files = filesOf({ './run.py': '', './config.ini': '', './calls/call.xml': XML, './key.pem': '' });
-  const asked: string[] = [];
+  const requested: string[] = [];
   const fileExists = (path: string): boolean => {
-    asked.push(path);
+    requested.push(path);
     return files.fileExists(path);
   };
   const problems = endpointType.check?.(options, { ...files, fileExists, commandExists: () => true }) ?? [];
@@ -35,5 +35,5 @@ it('bundles the files named in command, settings and environment, and the media 
   expect(endpointType.warnings?.(options, {}, files).map(({ key, message }) => [key, message])).toEqual([
     ['settings.lists[0].path', 'file ./missing.txt does not exist, so it is not copied to the nodes'],
   ]);
-  expect(asked).toEqual(expect.arrayContaining(['./run.py', './config.ini', './calls/call.xml', 'calls/media/a.pcap', './key.pem']));
+  expect(requested).toEqual(expect.arrayContaining(['./run.py', './config.ini', './calls/call.xml', 'calls/media/a.pcap', './key.pem']));
 });

@@ -40,9 +40,9 @@ const sdp = (host: string, port: string): string =>
 
 describe('a session description', () => {
   it('may contain host names, which are resolved', () => {
-    const said = sdp('media.example.com', '4000');
-    expect([hostNameIn(said), hostNameIn(sdp('10.0.0.1', '4000'))]).toEqual(['media.example.com', null]);
-    expect(withAddress(said, 'media.example.com', '10.0.0.9')).toBe(sdp('10.0.0.9', '4000'));
+    const description = sdp('media.example.com', '4000');
+    expect([hostNameIn(description), hostNameIn(sdp('10.0.0.1', '4000'))]).toEqual(['media.example.com', null]);
+    expect(withAddress(description, 'media.example.com', '10.0.0.9')).toBe(sdp('10.0.0.9', '4000'));
   });
 
   it('may specify a port count of one', () => {
@@ -181,25 +181,25 @@ describe('a phone whose registrar is down', () => {
   }
 
   it('retries with backoff as real phones do, and records the recovery time', async () => {
-    const lab = await start();
-    lab.say(silent);
-    await lab.hand.advance(14_999);
-    expect(lab.refreshes()).toBe(0);
-    await lab.hand.advance(15_001);
-    expect(lab.refreshes()).toBe(1);
-    lab.say(silent);
-    await lab.hand.advance(60_000);
-    expect(lab.refreshes()).toBe(2);
-    lab.say({ kind: 'registered', responseMs: 5, expiresS: 60, isRefresh: false, challenges: 0 });
-    expect(await lab.registered).toBe(true);
-    expect([lab.told, lab.recovered]).toEqual([['register-timeout', 'register-timeout'], [90_000]]);
+    const harness = await start();
+    harness.say(silent);
+    await harness.hand.advance(14_999);
+    expect(harness.refreshes()).toBe(0);
+    await harness.hand.advance(15_001);
+    expect(harness.refreshes()).toBe(1);
+    harness.say(silent);
+    await harness.hand.advance(60_000);
+    expect(harness.refreshes()).toBe(2);
+    harness.say({ kind: 'registered', responseMs: 5, expiresS: 60, isRefresh: false, challenges: 0 });
+    expect(await harness.registered).toBe(true);
+    expect([harness.told, harness.recovered]).toEqual([['register-timeout', 'register-timeout'], [90_000]]);
   });
 
   it('does not retry after a rejection', async () => {
-    const lab = await start();
-    lab.say({ ...silent, cause: 'auth-rejected', status: 403 });
-    expect(await lab.registered).toBe(false);
-    await lab.hand.advance(3_600_000);
-    expect(lab.refreshes()).toBe(0);
+    const harness = await start();
+    harness.say({ ...silent, cause: 'auth-rejected', status: 403 });
+    expect(await harness.registered).toBe(false);
+    await harness.hand.advance(3_600_000);
+    expect(harness.refreshes()).toBe(0);
   });
 });

@@ -19,13 +19,13 @@ import { metricValuesOf } from '../../../support/faults/host-metric-values.ts';
 /** `filesAt` returns the kernel's files at second 0 and at second 1. */
 function measure(filesAt: (second: number) => Record<string, string>) {
   let files = filesAt(0);
-  const said: string[] = [];
+  const printed: string[] = [];
   const kernel = { read: (path: string) => files[path] ?? '', fullness: () => 0.5, descriptorCount: () => 0 };
-  const meters = openHostMeters({ file: MONITOR_ONLY, labels: {}, kernel, reportError: (sentence) => said.push(sentence) });
+  const meters = openHostMeters({ file: MONITOR_ONLY, labels: {}, kernel, reportError: (sentence) => printed.push(sentence) });
   const first = metricValuesOf(meters.take(1000));
   files = filesAt(1);
   const series = meters.take(1000);
-  return { first, series, figures: metricValuesOf(series), said };
+  return { first, series, figures: metricValuesOf(series), printed };
 }
 
 const memory = () => ({ '/proc/meminfo': 'MemTotal:  4000000000 kB\nMemAvailable: 1000000000 kB\nSwapTotal: 10 kB\nSwapFree: 8 kB\n' });
@@ -56,10 +56,10 @@ describe('a host', () => {
 
   it('with many cores has a limited number of series, warns once and still finds the busiest core', () => {
     const line = (core: number, s: number): string => `cpu${core} ${core * s} 0 0 ${(200 - core) * s} 0 0 0 0`;
-    const { figures, said } = measure((s) => ({ '/proc/stat': Array.from({ length: 201 }, (_, core) => line(core, s)).join('\n') }));
+    const { figures, printed } = measure((s) => ({ '/proc/stat': Array.from({ length: 201 }, (_, core) => line(core, s)).join('\n') }));
     expect(Object.keys(figures)).toHaveLength(33);
     expect(figures.host_cpu_busiest).toBe(1);
-    expect(said).toEqual([expect.stringContaining('more than 32 cores')]);
+    expect(printed).toEqual([expect.stringContaining('more than 32 cores')]);
   });
 
   it('can have terabytes of memory', () => {

@@ -95,13 +95,13 @@ it('that do not send are retargeted and monitored only when the incoming directi
 
 it('count early media toward the answer, and reopen when the codec changes', () => {
   const { streams, told } = createLab();
-  const heard: string[] = [];
+  const received: string[] = [];
   streams.applyNegotiated([agreed('audio', 1)]);
-  streams.start(5, () => heard.push('early'));
+  streams.start(5, () => received.push('early'));
   told();
   streams.applyNegotiated([agreed('audio', 1, { sendPayloadType: 8, codec: { name: 'PCMA', clockRateHz: 8000 } })]);
-  streams.start(9, (atMs) => heard.push(`answered ${atMs}`));
-  expect(heard).toEqual(['answered 9']);
+  streams.start(9, (atMs) => received.push(`answered ${atMs}`));
+  expect(received).toEqual(['answered 9']);
   expect(told()).toEqual(['audio closes', 'audio to 1', 'audio sends', 'audio hears']);
 });
 

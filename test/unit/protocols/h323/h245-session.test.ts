@@ -130,13 +130,13 @@ describe('two sessions', () => {
     deliver(...connect(one, other));
     one.control.sendInput('#x\u20ac');
     one.control.end();
-    const said = one.takeSent();
-    expect(said.map(({ indication }) => indication?.userInput)).toMatchObject([
+    const sentMessages = one.takeSent();
+    expect(sentMessages.map(({ indication }) => indication?.userInput)).toMatchObject([
       { signal: { signalType: '#' } },
       { alphanumeric: 'x' },
       undefined,
     ]);
-    other.receive(...said);
+    other.receive(...sentMessages);
     expect(other.events.flatMap((event) => (event.kind === 'input' ? event.digits : []))).toEqual(['1', '#', 'x']);
     expect(other.ends).toEqual(['remote']);
   });
@@ -182,7 +182,7 @@ function ack(forwardLogicalChannelNumber: number, more = {}): ControlMessage {
 const reject = (forwardLogicalChannelNumber: number): ControlMessage => ({
   response: { openLogicalChannelReject: { forwardLogicalChannelNumber, cause: { masterSlaveConflict: null } } },
 });
-const lastOpened = (said: ControlMessage[]) => said.at(-1)?.request?.openLogicalChannel?.forwardLogicalChannelParameters;
+const lastOpened = (sentMessages: ControlMessage[]) => sentMessages.at(-1)?.request?.openLogicalChannel?.forwardLogicalChannelParameters;
 
 function inCall(): H245Side {
   const side = new H245Side(room).begin();
@@ -234,8 +234,10 @@ describe('a scripted peer', () => {
   it('receives its own codec after a conflict, and a session ID if it specifies none', () => {
     const side = new H245Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
     side.receive(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
-    const said = side.receive(open(1, { g722_64k: 20 }, 0), reject(101));
-    expect(said[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID).toBe(1);
+    const sentMessages = side.receive(open(1, { g722_64k: 20 }, 0), reject(101));
+    expect(
+      sentMessages[0]?.response?.openLogicalChannelAck?.forwardMultiplexAckParameters?.h2250LogicalChannelAckParameters?.sessionID,
+    ).toBe(1);
     side.receive(ack(102));
     expect([side.flows('send'), side.rejections('OLC')]).toEqual([['audio G722 9'], [null]]);
   });
@@ -263,8 +265,8 @@ describe('a scripted peer', () => {
     const side = inCall();
     expect(namesOf(side.receive(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
     expect(side.control.dueMs()).toBe(Infinity);
-    const said = side.receive(setOf(bridge, 1, 9));
-    expect([said[0], ...namesOf(said.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
+    const sentMessages = side.receive(setOf(bridge, 1, 9));
+    expect([sentMessages[0], ...namesOf(sentMessages.slice(1))]).toEqual([setAck(9), 'terminalCapabilitySet', 'masterSlaveDetermination']);
     expect(namesOf(side.receive(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
   });
 

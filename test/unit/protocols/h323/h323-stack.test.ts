@@ -20,13 +20,13 @@ import {
 } from '../../../support/h323/h323-stack-harness.ts';
 import { HOST, RAS_PORT, RasHarness } from '../../../support/h323/ras-harness.ts';
 
-let lab: H323StackHarness;
+let harness: H323StackHarness;
 beforeEach(() => {
-  lab = new H323StackHarness();
+  harness = new H323StackHarness();
 });
-afterEach(() => lab.close());
+afterEach(() => harness.close());
 
-const taken = () => lab.incoming[0] as ObservedCall<H323IncomingCall>;
+const taken = () => harness.incoming[0] as ObservedCall<H323IncomingCall>;
 const eventKindsOf = ({ events }: ObservedCall) =>
   events.map(({ kind }) => kind).filter((kind) => kind !== 'channels' && kind !== 'response');
 const channelsOf = ({ call }: ObservedCall) =>
@@ -44,9 +44,9 @@ const ALL_CHANNELS = ['audio receive', 'audio send', 'video receive', 'video sen
 
 /** Asserts that both sides have their channels, H.245 works, and no pending timer ends the call. */
 async function expectWorking(out: ObservedCall): Promise<void> {
-  await lab.clock.advance(200_000);
+  await harness.clock.advance(200_000);
   for (const side of [out, taken()]) side.call.roundTrip();
-  await lab.clock.advance(100);
+  await harness.clock.advance(100);
   for (const side of [out, taken()]) {
     expect(eventKindsOf(side).slice(-2)).toEqual(['connected', 'opened']);
     expect(channelsOf(side)).toEqual(ALL_CHANNELS);
@@ -60,30 +60,30 @@ describe('procedures', () => {
   it.each(all.flatMap((caller) => all.map((callee) => [caller, callee])))(
     '%s calls %s, which rings for a long time',
     async (caller, callee) => {
-      await lab.callee(callee, (call) => call.ring());
-      const out = await lab.call(caller);
-      await lab.clock.advance(60_000);
+      await harness.callee(callee, (call) => call.ring());
+      const out = await harness.call(caller);
+      await harness.clock.advance(60_000);
       taken().call.answer();
       await expectWorking(out);
       out.call.sendInput('1');
       out.call.hangUp();
-      await lab.clock.advance(10);
+      await harness.clock.advance(10);
       expect(eventKindsOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
       expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
-      expect(lab.tcp.dialed).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
-      expect([...lab.counts, ...lab.tcp.pipes]).toEqual([]);
+      expect(harness.tcp.dialed).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
+      expect([...harness.counts, ...harness.tcp.pipes]).toEqual([]);
     },
   );
 
   it('send the same messages as real peers, in the same order, with one write per turn', async () => {
-    lab.hasVideo = false;
-    await lab.callee('fast tunnel');
+    harness.hasVideo = false;
+    await harness.callee('fast tunnel');
     const transcripts: Record<string, string[]> = {};
     for (const words of ['slow', 'slow tunnel', 'fast tunnel early']) {
-      (await lab.call(words)).call.hangUp();
-      await lab.clock.advance(10);
-      transcripts[words] = lab.transcript();
-      lab.tcp.writes.length = 0;
+      (await harness.call(words)).call.hangUp();
+      await harness.clock.advance(10);
+      transcripts[words] = harness.transcript();
+      harness.tcp.writes.length = 0;
     }
     expect(transcripts).toMatchInlineSnapshot(`
       {
@@ -122,31 +122,31 @@ describe('procedures', () => {
   });
 
   it.each(['busy', 'not-found', 'declined', 'unavailable'] as const)('report the rejection %s even if H.245 ends first', async (cause) => {
-    await lab.callee('early', (call) => call.ring());
-    const out = await lab.call('early');
+    await harness.callee('early', (call) => call.ring());
+    const out = await harness.call('early');
     taken().call.reject(cause);
-    await lab.clock.advance(10);
+    await harness.clock.advance(10);
     expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
   });
 
   it('end a call without a common codec', async () => {
-    lab.hasVideo = false;
-    await lab.callee('fast tunnel', (call) => {
+    harness.hasVideo = false;
+    await harness.callee('fast tunnel', (call) => {
       call.accept(mediaAt(CALLEE.host, false, 'G722'));
       call.answer();
     });
-    expect((await lab.call('fast tunnel')).events.at(-1)).toMatchObject({ kind: 'ended', by: 'no-common-codec' });
+    expect((await harness.call('fast tunnel')).events.at(-1)).toMatchObject({ kind: 'ended', by: 'no-common-codec' });
   });
 
   it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and report it once, asynchronously', async (steps) => {
-    await lab.callee('slow');
-    const out = lab.place(await lab.terminal(CALLER, 'early'));
-    await lab.clock.advance(steps);
+    await harness.callee('slow');
+    const out = harness.place(await harness.terminal(CALLER, 'early'));
+    await harness.clock.advance(steps);
     const toldCount = out.events.length;
     out.call.hangUp();
     out.call.hangUp();
     expect(out.events).toHaveLength(toldCount);
-    await lab.clock.advance(10);
+    await harness.clock.advance(10);
     expect(out.events.slice(toldCount)).toMatchObject([steps < 3 ? { cause: 'cancelled' } : { by: 'local' }]);
   });
 
@@ -154,26 +154,26 @@ describe('procedures', () => {
     ['cut', [{ by: 'cut' }]],
     ['close', []],
   ] as const)('send nothing on %s', async (verb, told) => {
-    await lab.callee('slow');
-    const terminal = await lab.terminal(CALLER, 'slow');
-    const out = lab.place(terminal);
-    await lab.clock.advance(100);
+    await harness.callee('slow');
+    const terminal = await harness.terminal(CALLER, 'slow');
+    const out = harness.place(terminal);
+    await harness.clock.advance(100);
     out.events.length = 0;
-    lab.tcp.writes.length = 0;
+    harness.tcp.writes.length = 0;
     terminal[verb]();
-    await lab.clock.advance(10);
+    await harness.clock.advance(10);
     expect(out.events).toMatchObject(told);
-    expect(lab.tcp.writes).toEqual([]);
+    expect(harness.tcp.writes).toEqual([]);
     expect(taken().events.at(-1)).toMatchObject({ by: 'transport' });
   });
 });
 
 describe('a peer that behaves differently', () => {
   it('sends three-byte segments, and gives the number only in Q.931', async () => {
-    lab.tcp.chunkBytes = 3;
-    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
-    await lab.callee('fast');
-    await expectWorking(await lab.call('fast early'));
+    harness.tcp.chunkBytes = 3;
+    harness.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
+    await harness.callee('fast');
+    await expectWorking(await harness.call('fast early'));
     expect([taken().call.from, taken().call.to]).toEqual([[parseAlias('Ann')], [parseAlias('42')]]);
   });
 
@@ -181,17 +181,17 @@ describe('a peer that behaves differently', () => {
     ['setup', 'tunnel early', 'tunnel'],
     ['alerting', 'tunnel', 'tunnel early'],
   ] as const)('ignores H.245 in %s', async (kind, caller, callee) => {
-    lab.edit((pdu) => pdu.h323MessageBody[kind] && delete pdu.h245Control);
-    await lab.callee(callee, (call) => call.ring());
-    const out = await lab.call(caller);
+    harness.edit((pdu) => pdu.h323MessageBody[kind] && delete pdu.h245Control);
+    await harness.callee(callee, (call) => call.ring());
+    const out = await harness.call(caller);
     taken().call.answer();
     await expectWorking(out);
   });
 
   it('ignores parallel H.245', async () => {
-    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.parallelH245Control);
-    await lab.callee('fast tunnel');
-    await expectWorking(await lab.call('fast tunnel early'));
+    harness.edit((pdu) => delete pdu.h323MessageBody.setup?.parallelH245Control);
+    await harness.callee('fast tunnel');
+    await expectWorking(await harness.call('fast tunnel early'));
   });
 
   it.each([
@@ -199,17 +199,17 @@ describe('a peer that behaves differently', () => {
     [Q931_TYPE.callProceeding, {}],
     [Q931_TYPE.facility, { h323MessageBody: { empty: null } }],
   ])('responds on behalf of the callee with type %i, and leaves tunneling undecided', async (type, more) => {
-    lab.edit(
+    harness.edit(
       (pdu, message) =>
         pdu.h323MessageBody.callProceeding && Object.assign(message, { type, pdu: { ...pdu, h245Tunnelling: false, ...more } }),
     );
-    await lab.callee('tunnel');
-    await expectWorking(await lab.call('tunnel'));
-    expect(lab.tcp.dialed).toHaveLength(1);
+    await harness.callee('tunnel');
+    await expectWorking(await harness.call('tunnel'));
+    expect(harness.tcp.dialed).toHaveLength(1);
   });
 
   it.each(['callProceeding', 'progress', 'facility', 'information'] as const)('accepts fast connect in %s', async (kind) => {
-    lab.edit((pdu, message) => {
+    harness.edit((pdu, message) => {
       const { alerting } = pdu.h323MessageBody;
       if (alerting === undefined) return;
       pdu.h323MessageBody = {
@@ -218,23 +218,23 @@ describe('a peer that behaves differently', () => {
       pdu.h245Control = undefined;
       message.type = Q931_TYPE[kind];
     });
-    await lab.callee('fast tunnel early', (call) => call.ring());
-    const out = await lab.call('fast tunnel');
+    await harness.callee('fast tunnel early', (call) => call.ring());
+    const out = await harness.call('fast tunnel');
     expect([eventKindsOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
   });
 
   it('expects digits before it answers, without having started H.245', async () => {
-    lab.edit((pdu) => pdu.h323MessageBody.alerting && delete pdu.h245Control);
-    await lab.callee('fast tunnel early', (call) => call.ring());
-    (await lab.call('fast tunnel')).call.sendInput('7');
-    await lab.clock.advance(10);
+    harness.edit((pdu) => pdu.h323MessageBody.alerting && delete pdu.h245Control);
+    await harness.callee('fast tunnel early', (call) => call.ring());
+    (await harness.call('fast tunnel')).call.sendInput('7');
+    await harness.clock.advance(10);
     expect(taken().events).toContainEqual({ kind: 'input', digits: '7' });
   });
 
   it('ignores fast connect, opens its channels while ringing, and waits for ours', async () => {
-    lab.edit((pdu) => delete pdu.h323MessageBody.setup?.fastStart);
-    await lab.callee('early', (call) => call.ring());
-    const out = await lab.call('fast tunnel');
+    harness.edit((pdu) => delete pdu.h323MessageBody.setup?.fastStart);
+    await harness.callee('early', (call) => call.ring());
+    const out = await harness.call('fast tunnel');
     expect(channelsOf(out)).toEqual(ALL_CHANNELS);
     taken().call.answer();
     await expectWorking(out);
@@ -242,18 +242,18 @@ describe('a peer that behaves differently', () => {
 
   it('is a Cisco device that reads one tunneled PDU per message', async () => {
     const vendor = { vendor: { t35CountryCode: 181, t35Extension: 0, manufacturerCode: 18 } };
-    lab.edit(({ h323MessageBody: { connect }, h245Control }, { isFromCallee }) => {
+    harness.edit(({ h323MessageBody: { connect }, h245Control }, { isFromCallee }) => {
       if (connect) connect.destinationInfo.vendor = vendor;
       if (!isFromCallee) (h245Control as Uint8Array[] | undefined)?.splice(1);
     });
-    await lab.callee('tunnel');
-    await expectWorking(await lab.call('tunnel'));
+    await harness.callee('tunnel');
+    await expectWorking(await harness.call('tunnel'));
   });
 
   it('is a gateway that distinguishes speech from data by the bearer capability', async () => {
-    await lab.callee('slow');
-    for (lab.hasVideo of [false, true]) await lab.call('slow');
-    expect(lab.sentByCaller().flatMap(({ bearerCapability }) => bearerCapability ?? [])).toMatchObject([
+    await harness.callee('slow');
+    for (harness.hasVideo of [false, true]) await harness.call('slow');
+    expect(harness.sentByCaller().flatMap(({ bearerCapability }) => bearerCapability ?? [])).toMatchObject([
       { transfer: TRANSFER.speech, channelCount: 1 },
       { transfer: TRANSFER.unrestrictedDigital, channelCount: 2 },
     ]);
@@ -261,9 +261,9 @@ describe('a peer that behaves differently', () => {
 
   it('is a gatekeeper whose tokens the Setup must carry, unless they do not fit', async () => {
     const ras = new RasHarness();
-    lab.init = { network: ras.network, host: HOST };
-    await lab.callee('slow');
-    const terminal = await lab.terminal(CALLER, 'slow', { listenPort: CALLEE.port });
+    harness.init = { network: ras.network, host: HOST };
+    await harness.callee('slow');
+    const terminal = await harness.terminal(CALLER, 'slow', { listenPort: CALLEE.port });
     await ras.gatekeeper();
     terminal.register({
       gatekeeper: { host: HOST, port: RAS_PORT },
@@ -277,7 +277,7 @@ describe('a peer that behaves differently', () => {
     ras.isLost = ({ admissionRequest }) => admissionRequest !== undefined;
     const token = Uint8Array.of(1, 0, 0, 1, 42);
     for (const tokens of [token, new Uint8Array(65_400)]) {
-      lab.place(terminal);
+      harness.place(terminal);
       await ras.settle();
       const { requestSeqNum, bandWidth } = ras.last('admissionRequest');
       const admissionConfirm = {
@@ -289,37 +289,37 @@ describe('a peer that behaves differently', () => {
       };
       ras.deliver(encodeRas({ admissionConfirm }, null), RAS_PORT, ras.last('registrationRequest').rasAddress[0]!.ipAddress!.port);
       await ras.settle();
-      await lab.clock.advance(100);
+      await harness.clock.advance(100);
     }
-    expect(lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody.setup?.tokens)).toEqual([token, undefined]);
+    expect(harness.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody.setup?.tokens)).toEqual([token, undefined]);
   });
 
   it('gives no H.245 address, and is requested to connect', async () => {
-    lab.edit((pdu) => delete pdu.h323MessageBody.connect?.h245Address);
-    await lab.callee('slow');
-    await expectWorking(await lab.call('slow'));
-    expect(lab.tcp.dialed[1]?.host).toBe(CALLER);
+    harness.edit((pdu) => delete pdu.h323MessageBody.connect?.h245Address);
+    await harness.callee('slow');
+    await expectWorking(await harness.call('slow'));
+    expect(harness.tcp.dialed[1]?.host).toBe(CALLER);
   });
 
   it.each([
     ['fast', { request: 'round-trip', refusal: 'timeout' }],
     ['slow', { by: 'h245-timeout' }],
   ])('has no H.245 after a %s start', async (words, last) => {
-    lab.edit(({ h323MessageBody: body }) => delete (body.connect ?? body.facility)?.h245Address);
-    await lab.callee(words);
-    await lab.call(words);
+    harness.edit(({ h323MessageBody: body }) => delete (body.connect ?? body.facility)?.h245Address);
+    await harness.callee(words);
+    await harness.call(words);
     taken().call.roundTrip();
-    await lab.clock.advance(60_000);
+    await harness.clock.advance(60_000);
     expect(taken().events.at(-1)).toMatchObject(last);
   });
 
   it.each(['callForwarded', 'routeCallToMC', 'routeCallToGatekeeper'])('redirects the call with %s', async (reason) => {
     const other = { host: '192.0.2.3', port: 1720 };
     const conferenceID = new Uint8Array(16).fill(7);
-    await lab.script([facility({ reason: { [reason]: null }, alternativeAddress: toTransport(other), conferenceID })]);
-    await lab.callee('fast tunnel', undefined, other);
-    await expectWorking(await lab.call('fast tunnel early'));
-    const [first, release, setup] = lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody);
+    await harness.script([facility({ reason: { [reason]: null }, alternativeAddress: toTransport(other), conferenceID })]);
+    await harness.callee('fast tunnel', undefined, other);
+    await expectWorking(await harness.call('fast tunnel early'));
+    const [first, release, setup] = harness.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody);
     expect(setup?.setup?.callIdentifier).not.toEqual(first?.setup?.callIdentifier);
     expect(release?.releaseComplete?.reason).toEqual({ facilityCallDeflection: null });
     expect(setup?.setup).toMatchObject(
@@ -331,40 +331,46 @@ describe('a peer that behaves differently', () => {
     ['192.0.2.0', 1],
     ['192.0.2.9', 2],
   ])('requests H.245 from %s at the same time as we do: the lower address connects', async (host, dialCount) => {
-    await lab.script([messageOf(Q931_TYPE.connect, { empty: null })]);
-    const out = await lab.call('slow');
-    lab.sendFromCallee(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
-    await lab.clock.advance(10);
-    expect(lab.tcp.dialed).toHaveLength(dialCount);
+    await harness.script([messageOf(Q931_TYPE.connect, { empty: null })]);
+    const out = await harness.call('slow');
+    harness.sendFromCallee(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
+    await harness.clock.advance(10);
+    expect(harness.tcp.dialed).toHaveLength(dialCount);
     out.call.hangUp();
   });
 
   it('stops tunneling in the middle of a call', async () => {
-    await lab.callee('tunnel');
-    const out = await lab.call('tunnel');
-    lab.sendFromCallee(facility({ reason: { startH245: null } }));
+    await harness.callee('tunnel');
+    const out = await harness.call('tunnel');
+    harness.sendFromCallee(facility({ reason: { startH245: null } }));
     await expectWorking(out);
-    expect(lab.tcp.dialed).toHaveLength(2);
+    expect(harness.tcp.dialed).toHaveLength(2);
   });
 
   it('tunnels more requests than one response message can hold', async () => {
-    await lab.script([]);
-    const out = await lab.call('tunnel');
+    await harness.script([]);
+    const out = await harness.call('tunnel');
     // sendTerminalCapabilitySet, 200 times in a row.
     const h245Control = new Array(6).fill(hex('4480'.repeat(200)));
-    lab.sendFromCallee({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
-    await lab.clock.advance(10);
-    expect(lab.sentByCaller().length).toBeGreaterThan(3);
-    expect(lab.sentByCaller().flatMap(({ pdu }) => pdu?.h245Control ?? [])).toHaveLength(1024);
+    harness.sendFromCallee({ type: Q931_TYPE.facility, pdu: { h323MessageBody: { empty: null }, h245Tunnelling: true, h245Control } });
+    await harness.clock.advance(10);
+    expect(harness.sentByCaller().length).toBeGreaterThan(3);
+    expect(harness.sentByCaller().flatMap(({ pdu }) => pdu?.h245Control ?? [])).toHaveLength(1024);
     out.call.hangUp();
   });
 
   it('sends a status inquiry, a notification, digits and an unknown message', async () => {
     const { alerting, statusInquiry, notify, information } = Q931_TYPE;
-    await lab.script([{ type: alerting }, { type: statusInquiry }, { type: notify }, { type: information, keypad: '5' }, { type: 0x33 }]);
-    const out = await lab.call('slow');
+    await harness.script([
+      { type: alerting },
+      { type: statusInquiry },
+      { type: notify },
+      { type: information, keypad: '5' },
+      { type: 0x33 },
+    ]);
+    const out = await harness.call('slow');
     expect(out.events).toEqual([{ kind: 'alerting' }, { kind: 'input', digits: '5' }]);
-    expect(lab.sentByCaller().slice(1)).toMatchObject(
+    expect(harness.sentByCaller().slice(1)).toMatchObject(
       [30, 97].map((value) => ({ type: Q931_TYPE.status, callState: 4, cause: { value } })),
     );
     out.call.hangUp();
@@ -412,68 +418,69 @@ describe('a misbehaving peer', () => {
       'redirect-refused',
     ],
   ] as const)('responds with %s', async (_, answer, cause) => {
-    await lab.script(answer);
-    const out = await lab.call('fast tunnel');
-    await lab.clock.advance(200_000);
+    await harness.script(answer);
+    const out = await harness.call('fast tunnel');
+    await harness.clock.advance(200_000);
     expect(out.events.at(-1)).toMatchObject({ kind: 'failed', cause, side: 'target' });
-    expect(lab.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
+    expect(harness.tcp.dialed).not.toContainEqual(DISALLOWED_ADDRESS);
   });
 
   it.each(garbage)('calls with %s', async (_, bytes) => {
-    await lab.callee('slow');
-    lab.sendRaw(bytes);
-    await lab.clock.advance(6000);
-    expect([...lab.incoming, ...lab.tcp.pipes]).toEqual([]);
+    await harness.callee('slow');
+    harness.sendRaw(bytes);
+    await harness.clock.advance(6000);
+    expect([...harness.incoming, ...harness.tcp.pipes]).toEqual([]);
   });
 
   it('refuses the connection, stops reading, or never accepts', async () => {
-    const calls = [await lab.call('slow')];
-    await lab.script([]);
-    lab.tcp.queuedBytes = 1e6;
-    calls.push(await lab.call('slow'));
-    lab.tcp.silent.add(CALLEE.host);
-    calls.push(await lab.call('slow'));
-    await lab.clock.advance(6000);
+    const calls = [await harness.call('slow')];
+    await harness.script([]);
+    harness.tcp.queuedBytes = 1e6;
+    calls.push(await harness.call('slow'));
+    harness.tcp.silent.add(CALLEE.host);
+    calls.push(await harness.call('slow'));
+    await harness.clock.advance(6000);
     expect(calls.flatMap(({ events }) => events)).toMatchObject(
       ['connect-refused', 'stuck', 'connect-timeout'].map((cause) => ({ cause })),
     );
   });
 
   it("is a third party that connects to a call's H.245 port first", async () => {
-    lab.edit(({ h323MessageBody: { connect } }) => {
+    harness.edit(({ h323MessageBody: { connect } }) => {
       const to = fromTransport(connect?.h245Address);
-      const pipe = to && lab.tcp.at(DISALLOWED_ADDRESS.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
+      const pipe =
+        to && harness.tcp.at(DISALLOWED_ADDRESS.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
     });
-    await lab.callee('slow');
-    await expectWorking(await lab.call('slow'));
-    expect(lab.counts).toEqual(['h245-stranger']);
+    await harness.callee('slow');
+    await expectWorking(await harness.call('slow'));
+    expect(harness.counts).toEqual(['h245-stranger']);
   });
 
   it('never responds to H.245', async () => {
-    lab.edit((pdu) => delete pdu.h245Control);
-    await lab.callee('tunnel');
-    await lab.call('tunnel');
-    await lab.clock.advance(60_000);
+    harness.edit((pdu) => delete pdu.h245Control);
+    await harness.callee('tunnel');
+    await harness.call('tunnel');
+    await harness.clock.advance(60_000);
     expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
   });
 
   it('queues too much H.245 before the call is accepted', async () => {
-    lab.edit((pdu) => pdu.h323MessageBody.setup && Object.assign(pdu, { h245Control: new Array(100).fill(hex('090001')) }));
-    await lab.callee('tunnel');
-    expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'protocol' }]);
+    harness.edit((pdu) => pdu.h323MessageBody.setup && Object.assign(pdu, { h245Control: new Array(100).fill(hex('090001')) }));
+    await harness.callee('tunnel');
+    expect((await harness.call('tunnel')).events).toMatchObject([{ cause: 'protocol' }]);
   });
 
   it('exceeds the call and connection limits', async () => {
-    lab.init = { limits: { calls: 1, unidentifiedConnections: 2 } };
-    const callee = await lab.callee('tunnel');
-    await lab.call('tunnel');
-    const own = lab.place(callee);
-    expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'unavailable', side: 'target' }]);
+    harness.init = { limits: { calls: 1, unidentifiedConnections: 2 } };
+    const callee = await harness.callee('tunnel');
+    await harness.call('tunnel');
+    const own = harness.place(callee);
+    expect((await harness.call('tunnel')).events).toMatchObject([{ cause: 'unavailable', side: 'target' }]);
     expect(own.events).toMatchObject([{ cause: 'overload', side: 'generator' }]);
-    for (let count = 0; count < 5; count++) lab.sendRaw(hex('03'));
-    await lab.clock.advance(10);
-    expect(lab.stacks[0]?.gauges()).toEqual({ terminals: 1, calls: 1, connections: 3 });
-    await lab.clock.advance(6000);
+    for (let count = 0; count < 5; count++) harness.sendRaw(hex('03'));
+    await harness.clock.advance(10);
+    expect(harness.stacks[0]?.gauges()).toEqual({ terminals: 1, calls: 1, connections: 3 });
+    await harness.clock.advance(6000);
   });
 });
 
@@ -487,7 +494,7 @@ it('parses addresses and aliases', () => {
 describe('on real sockets', () => {
   const host = '127.0.0.1';
   /** The clock advances slowly, so that no timer expires on a slow machine. */
-  const until = (check: () => void) => vi.waitFor(() => lab.clock.advance(0.1).then(check), { interval: 2, timeout: 20_000 });
+  const until = (check: () => void) => vi.waitFor(() => harness.clock.advance(0.1).then(check), { interval: 2, timeout: 20_000 });
 
   it.each([
     { words: 'slow', isRouted: false, bitsPerSecondMax: null, refusal: null },
@@ -495,12 +502,12 @@ describe('on real sockets', () => {
   ])(
     'a $words call requests admission and content bandwidth from its gatekeeper, and releases both',
     async ({ words, refusal, ...policy }) => {
-      const { clock, network } = lab;
+      const { clock, network } = harness;
       const place = { clock, network, wallMs: clock.nowMs, host, port: 0, localHost: () => host, bridgePort: 0, isRoom: () => false };
       const keeper = await startGatekeeper({ ...place, ...policy, password: 'secret', registrationsMax: 2, callsMax: 2, onCount() {} });
       onTestFinished(() => keeper.close());
-      lab.init = { tcp: undefined };
-      const caller = await lab.terminal(host, words, { listenPort: 0 });
+      harness.init = { tcp: undefined };
+      const caller = await harness.terminal(host, words, { listenPort: 0 });
       const terms = {
         gatekeeper: { host, port: keeper.port },
         gatekeeperId: null,
@@ -510,11 +517,11 @@ describe('on real sockets', () => {
         onEvent() {},
       };
       caller.register({ ...terms, auth: { user: 'Ann', password: 'secret' } });
-      const early = lab.place(caller, null);
+      const early = harness.place(caller, null);
       await until(() => expect(early.events).toMatchObject([{ cause: 'not-found' }]));
-      (await lab.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
+      (await harness.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
       await until(() => expect(keeper.gauges().registrations).toBe(2));
-      const out = lab.place(caller, null);
+      const out = harness.place(caller, null);
       await until(() => expect(channelsOf(out)).toEqual(ALL_CHANNELS));
       out.call.setContent(true);
       await until(() => expect(out.events).toContainEqual(answered('content', refusal)));

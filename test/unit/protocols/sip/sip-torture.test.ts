@@ -67,16 +67,16 @@ const contactList = (label: string) => {
 
 /** Feeds the bytes to a stream framer. Returns the messages and failures in order, and whether the stream is dead. */
 function stream(bytes: Buffer): { methods: string[]; failures: string[]; isDead: boolean; pendingBytes: number } {
-  const heard = { methods: [] as string[], failures: [] as string[], isDead: false };
+  const received = { methods: [] as string[], failures: [] as string[], isDead: false };
   const framer = createSipFramer({
-    onMessage: (message) => heard.methods.push(message.cseqMethod),
+    onMessage: (message) => received.methods.push(message.cseqMethod),
     onFailure(failure, isDead) {
-      heard.failures.push(failure.kind);
-      heard.isDead = isDead;
+      received.failures.push(failure.kind);
+      received.isDead = isDead;
     },
   });
   framer.push(bytes);
-  return { ...heard, pendingBytes: framer.pendingBytes() };
+  return { ...received, pendingBytes: framer.pendingBytes() };
 }
 
 it('has the 49 cases, each once', () => {

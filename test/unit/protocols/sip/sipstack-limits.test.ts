@@ -11,15 +11,15 @@ async function pair(
   limits: { calls?: number; transactions?: number } = {},
   onInvite: (call: SipIncomingCall) => void = (call) => call.ring(),
 ) {
-  const lab = createSipHarness();
-  const here = await lab.host('10.0.0.1');
-  const there = await lab.host('10.0.0.2', { limits });
+  const harness = createSipHarness();
+  const here = await harness.host('10.0.0.1');
+  const there = await harness.host('10.0.0.2', { limits });
   const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1'));
   const called = await there.stack.createAgent(agentInit('b', '10.0.0.2', { onInvite }));
   const events: string[] = [];
   const invite = (agent = caller, ip = '10.0.0.2', user = 'b'): SipCall =>
     agent.invite({ target: `sip:${user}@${ip}`, sdp: SDP, onEvent: (event: SipCallEvent) => void events.push(describeEvent(event)) });
-  return { ...lab, here, there, caller, called, events, invite };
+  return { ...harness, here, there, caller, called, events, invite };
 }
 
 describe('limits', () => {
@@ -106,14 +106,14 @@ describe('an agent that closes', () => {
 
 describe('a stack with a target allowlist', () => {
   it('fails a call to another host, and does not follow a redirect or a Contact to one', async () => {
-    const lab = createSipHarness();
+    const harness = createSipHarness();
     const sentTo = new Set<string>();
-    lab.network.onSent = (_text, from, to) => void (from.host === '10.0.0.1' && sentTo.add(to.host));
+    harness.network.onSent = (_text, from, to) => void (from.host === '10.0.0.1' && sentTo.add(to.host));
     const admit = (host: string): void => {
       if (host !== '10.0.0.2') throw new Error(`${host} is no target`);
     };
-    const here = await lab.host('10.0.0.1', { admit });
-    const there = await lab.host('10.0.0.2', { local: { host: '10.0.0.2', port: 5060, transport: 'udp', advertisedHost: '10.0.0.8' } });
+    const here = await harness.host('10.0.0.1', { admit });
+    const there = await harness.host('10.0.0.2', { local: { host: '10.0.0.2', port: 5060, transport: 'udp', advertisedHost: '10.0.0.8' } });
     const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1'));
     await there.stack.createAgent(
       agentInit('moved', '10.0.0.2', { onInvite: (call) => call.reject(302, '', [['Contact', '<sip:x@10.0.0.7>']]) }),
@@ -123,12 +123,12 @@ describe('a stack with a target allowlist', () => {
     const call = (target: string) => caller.invite({ target, sdp: SDP, onEvent: (event) => void events.push(describeEvent(event)) });
     call('sip:b@10.0.0.9');
     call('sip:moved@10.0.0.2');
-    lab.clock.runTo(100);
+    harness.clock.runTo(100);
     expect(events).toEqual(['failed not-admitted 10.0.0.9 is no target', 'failed not-admitted 10.0.0.7 is no target']);
     const standing = call('sip:elsewhere@10.0.0.2');
-    lab.clock.runTo(200);
+    harness.clock.runTo(200);
     standing.hangUp();
-    lab.clock.runTo(300);
+    harness.clock.runTo(300);
     expect(events.slice(2)).toEqual(['answered 200', 'ended by local']);
     expect(here.counts.get('send-failed')).toBe(1);
     expect([...sentTo]).toEqual(['10.0.0.2']);

@@ -19,18 +19,18 @@ function lab(roles: readonly [boolean, boolean], seed = 1) {
   const clock = new ManualClock(0);
   const rng = createRng(seed);
   const sideOf = (name: string, isControlling: boolean) => {
-    const told = { wire: 0, lost: [] as string[], requests: [] as StunMessage[] };
+    const observed = { wire: 0, lost: [] as string[], requests: [] as StunMessage[] };
     const agent = new IceAgent<IcePath>({
       clock,
       isControlling,
       local: { ufrag: name, password: `${name}'s password` },
       randomBytes: (count) => Buffer.from(Array.from({ length: count }, () => rng.below(256))),
       onSelected(path) {
-        told.wire = path.remote.port;
+        observed.wire = path.remote.port;
       },
-      onConsentLost: (_, how) => told.lost.push(how),
+      onConsentLost: (_, how) => observed.lost.push(how),
     });
-    return Object.assign(told, { agent });
+    return Object.assign(observed, { agent });
   };
   const [one, other] = [sideOf('one', roles[0]), sideOf('other', roles[1])];
   function addWire(port: number, delayMs: number, loss = 0, isRelayed = false) {

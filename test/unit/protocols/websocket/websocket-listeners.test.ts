@@ -63,14 +63,14 @@ function createFixture(behavior: object) {
     joined() {},
   };
   const people: ReconnectingSocket[] = [];
-  const tell = (line: number, text: string): void => lines[line]?.listener.onMessage(Buffer.from(text), clock.nowMs());
+  const deliver = (line: number, text: string): void => lines[line]?.listener.onMessage(Buffer.from(text), clock.nowMs());
   return {
     clock,
     samples,
     lines,
     causes,
     people,
-    tell,
+    deliver,
     async come(count = 1) {
       for (let index = 0; index < count; index++) {
         const prefix = `p${people.length}.`;
@@ -87,7 +87,7 @@ function createFixture(behavior: object) {
       await clock.advance(0);
     },
     cast(to: readonly number[], id: string, at: unknown = clock.nowMs()) {
-      for (const line of to) tell(line, JSON.stringify({ id, at }));
+      for (const line of to) deliver(line, JSON.stringify({ id, at }));
     },
     lose: (line: number) => lines[line]?.listener.onClosed({ code: 1006, example: '' }),
     /** Returns the received and missed counts after the delivery timeout. */
@@ -150,17 +150,17 @@ it('rejects toAll without id', () => expect(() => createFixture({ delivery: { ..
 it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the namespace "%s"', async (namespace) => {
   const on = createFixture({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
   await on.come();
-  on.tell(0, `40${namespace}{"sid":"s"}`);
-  on.tell(0, `42${namespace}["chat","44{"]`);
+  on.deliver(0, `40${namespace}{"sid":"s"}`);
+  on.deliver(0, `42${namespace}["chat","44{"]`);
   expect([on.lines[0]?.got, on.causes]).toEqual([[`40${namespace}`, `42${namespace}["join"]`], []]);
-  on.tell(0, `41${namespace}`);
+  on.deliver(0, `41${namespace}`);
   expect(on.causes).toEqual(['closed-1000']);
 });
 
 it('gives a reply an ID and its scheduled time', async () => {
   const on = createFixture({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
   await on.come();
-  on.tell(0, 'poll');
+  on.deliver(0, 'poll');
   await on.clock.advance(2000);
   expect(on.lines[0]?.got).toEqual(['p0.0.a0 2000.000']);
 });
@@ -177,7 +177,7 @@ it('drops a silent connection, and reconnects with the cookie from its upgrade',
   const on = createFixture({ silenceMax: '5s', reconnect: { wait: '1s' } });
   await on.come();
   await on.clock.advance(4000);
-  on.tell(0, 'still here');
+  on.deliver(0, 'still here');
   await on.clock.advance(4999);
   expect(on.causes).toEqual([]);
   await on.clock.advance(1001);

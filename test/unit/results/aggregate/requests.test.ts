@@ -86,13 +86,13 @@ describe('the live view by request', () => {
   it('reports errors only while they occur, including unanswered requests', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
-    const told = () => dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group);
+    const groupView = () => dashboardView(aggregate, facts).groups.find((one) => one.group === group?.group);
     const ask = (number: number, refused: number): void =>
       second(aggregate, number, (recorder) => requests(recorder, 'search', 20, 5, refused), group?.group, refused);
     for (let number = 1; number <= 20; number++) ask(number, 20);
-    expect(told()).toMatchObject({ ratePerS: 20, errorsPerS: 20, p95Ms: null });
+    expect(groupView()).toMatchObject({ ratePerS: 20, errorsPerS: 20, p95Ms: null });
     for (let number = 21; number <= 24; number++) ask(number, 0);
-    expect(told()).toMatchObject({ ratePerS: 20, errorsPerS: 0 });
+    expect(groupView()).toMatchObject({ ratePerS: 20, errorsPerS: 0 });
   });
 
   it('reports overdue responses immediately, and does not count a connection as a response', () => {

@@ -24,7 +24,7 @@ const found = (first: ComparedRun, second: ComparedRun, key: string) =>
 function gate(first: ComparedRun, second: ComparedRun, text: string) {
   const budget = parseBudget(text);
   const runs = { first: first.summary, second: second.summary, intervals: gateIntervals(first, second) };
-  const judged = evaluateBudgets({
+  const evaluated = evaluateBudgets({
     ...runs,
     aggregates: [first.aggregate, second.aggregate],
     budgets: budget.ok ? [budget.value] : [],
@@ -32,7 +32,7 @@ function gate(first: ComparedRun, second: ComparedRun, text: string) {
     pairs: [],
     types: TYPES,
   });
-  return judged.ok ? judged.value.results[0] : undefined;
+  return evaluated.ok ? evaluated.value.results[0] : undefined;
 }
 
 it.each([

@@ -37,7 +37,7 @@ it('evaluates a request against its budgets after its secret has changed', async
   const budget = parseBudget('http_req_duration{name:GET /cart/second}: p(95)<+10%');
   const allowance = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
   const base = runWithoutSecrets(runOf(['GET /cart/former']), ['former']);
-  const judged = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], allowance, ['second']);
-  const over = judged.ok && judged.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
+  const evaluated = await evaluateRuns(base, [runOf(['GET /cart/second'], 150)], allowance, ['second']);
+  const over = evaluated.ok && evaluated.value[0]?.budget?.results.flatMap(({ state, what }) => (state === 'fail' ? what : []));
   expect(over).toEqual(['GET /cart/... p(95)', 'http_req_duration{name:GET /cart/...}']);
 });

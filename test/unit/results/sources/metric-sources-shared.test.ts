@@ -17,9 +17,9 @@ it.each([
   ['sensu=http://sensu.example', 'SENSU_API_KEY is not set'],
   ['newrelic=hush', 'must be a number'],
 ])('--source %s is rejected without echoing secrets', (flag, words) => {
-  const said = JSON.stringify(chooseSources([entryOfFlag(flag)], pulledSources, () => undefined));
-  expect(said).toContain(words);
-  expect(said).not.toContain('hush');
+  const printed = JSON.stringify(chooseSources([entryOfFlag(flag)], pulledSources, () => undefined));
+  expect(printed).toContain(words);
+  expect(printed).not.toContain('hush');
 });
 
 it.each([
@@ -29,9 +29,9 @@ it.each([
   ['sources: [{source: sensu, key: hush}]', 'Unrecognized key'],
   ['sources: [{source: sensu, timeout: soon}]', 'timeout: must be a duration'],
 ])('the file "%s" is rejected', (text, words) => {
-  const said = JSON.stringify(entriesOfFile(text, 'sources.yaml'));
-  expect(said).toContain(words);
-  expect(said).not.toContain('hush');
+  const printed = JSON.stringify(entriesOfFile(text, 'sources.yaml'));
+  expect(printed).toContain(words);
+  expect(printed).not.toContain('hush');
 });
 
 it('accepts the example file from the manual', () => {

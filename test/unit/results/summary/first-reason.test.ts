@@ -50,8 +50,10 @@ describe('the first reason', () => {
     const remark = 'checks failed, but no threshold covers them (viewers)';
     expect(mainReasonOf(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, hint: null });
     const { thresholds, ...facts } = sampleFacts();
-    const judged = thresholds.map((threshold) => ({ ...threshold, metric: 'checks', tags: {} }));
-    expect(summarize(sampleAggregate(), { ...facts, thresholds: judged }).verdict.reasons.map(({ code }) => code)).not.toContain('remarks');
+    const onChecks = thresholds.map((threshold) => ({ ...threshold, metric: 'checks', tags: {} }));
+    expect(summarize(sampleAggregate(), { ...facts, thresholds: onChecks }).verdict.reasons.map(({ code }) => code)).not.toContain(
+      'remarks',
+    );
   });
 
   it('of endpoints that never joined is the rejected login, even if other errors are more frequent', () => {
@@ -112,8 +114,8 @@ describe('the first reason', () => {
     const causes = errors.map((error) => ({ ...REFUSED, ...error }));
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
     const summary = failed({ code, level: 'fail', message }, isSilent, { ...REFUSED, count: targetTotal });
-    const told = mainReasonOf({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
-    expect(told).toEqual({ text, hint: expect.stringContaining(remedy) });
+    const mainReason = mainReasonOf({ ...summary, errors: { targetTotal, generatorTotal: 0, causes } });
+    expect(mainReason).toEqual({ text, hint: expect.stringContaining(remedy) });
   });
 
   it('does not attribute the errors of several requests to one address', () => {

@@ -141,14 +141,14 @@ describe('the verdict', () => {
   });
 
   it.each(ends)('a run that ended %s exits with %s and reports why', (end, exit) => {
-    const judged = computeVerdict({ ...CLEAN, end, endMessage: 'node-3 said so' });
-    expect(judged).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
-    expect(judged.reasons[0]!.message).toContain('node-3 said so');
+    const outcome = computeVerdict({ ...CLEAN, end, endMessage: 'node-3 said so' });
+    expect(outcome).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
+    expect(outcome.reasons[0]!.message).toContain('node-3 said so');
   });
 
   it('lists every applicable reason, the decisive one first', () => {
-    const judged = computeVerdict({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
-    expect(judged.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
+    const outcome = computeVerdict({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
+    expect(outcome.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
       'threshold-failed fail',
       'teardown-failed fail',
       'nodes-lost note',
@@ -162,8 +162,8 @@ describe('the verdict', () => {
   });
 
   it('is tainted when a claim lost after its windows were merged', () => {
-    const judged = computeVerdict({ ...CLEAN, hasInseparableClaims: true });
-    expect(judged).toMatchObject({
+    const outcome = computeVerdict({ ...CLEAN, hasInseparableClaims: true });
+    expect(outcome).toMatchObject({
       verdict: 'tainted',
       reasons: [{ code: 'merged-claim-lost', message: expect.stringContaining('the same shard') }],
     });

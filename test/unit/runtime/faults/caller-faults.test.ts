@@ -16,15 +16,15 @@ await loadFaultTypes();
 function carryOut(type: string, options: unknown) {
   const clock = createManualRuntimeClock();
   const startMs = clock.nowMs();
-  const said: string[] = [];
-  const hands = createClientFaultExecutor({
+  const printed: string[] = [];
+  const executor = createClientFaultExecutor({
     clock,
-    pool: () => ({ injectFault: ({ groups }) => said.push(`trouble ${groups}`), healFault: () => said.push('relieve') }),
+    pool: () => ({ injectFault: ({ groups }) => printed.push(`trouble ${groups}`), healFault: () => printed.push('relieve') }),
     scenario: () => scenarioOf({ name: 'streams', type: 'rtp', load: { unit: 'endpoints', arrivals: 'even', segments: [] } }),
   });
   const task = { id: 'a', fault: { type, options, forMs: 5000 } as Fault, atMs: startMs + 2000, seed: 1 } as FaultTask;
-  hands.apply(task, (outcome, atMs) => said.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`));
-  return { clock, hands, said };
+  executor.apply(task, (outcome, atMs) => printed.push(outcome.is === 'refused' ? outcome.why : `${outcome.is} ${atMs - startMs}`));
+  return { clock, executor, printed };
 }
 
 it.each([
@@ -32,11 +32,11 @@ it.each([
   [3000, ['applied 2000', 'relieve', 'healed 3000']],
   [9000, ['applied 2000', 'healed 7000']],
 ])('reports each outcome once when healed after %i ms', async (afterMs, expected) => {
-  const { clock, hands, said } = carryOut('impairment', 'bad-wifi');
+  const { clock, executor, printed } = carryOut('impairment', 'bad-wifi');
   await clock.advance(afterMs);
-  hands.heal('a', 'by hand');
+  executor.heal('a', 'by hand');
   await clock.advance(10_000);
-  expect(said).toEqual(['trouble streams', ...expected]);
+  expect(printed).toEqual(['trouble streams', ...expected]);
 });
 
 it.each([
@@ -44,9 +44,9 @@ it.each([
   ['cut', { groups: 'streams' }, "'streams' is of type rtp"],
   ['impairment', { groups: 'others', loss: '1%' }, "unknown group 'others'"],
 ])('rejects %s %j', async (type, options, words) => {
-  const { clock, said } = carryOut(type, options);
+  const { clock, printed } = carryOut(type, options);
   await clock.advance(10_000);
-  expect(said).toEqual([expect.stringContaining(words)]);
+  expect(printed).toEqual([expect.stringContaining(words)]);
 });
 
 it('affects a fraction of the endpoints, including new ones, and expires without a message from the node', async () => {
