@@ -204,7 +204,7 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
             - heading "Scenarios" [level=2]
             - button "New"
             - list:
-                - button "bridge bridge.yaml Phones that call a bridge, key in a PIN and stay for a while":
+                - button "bridge bridge.yaml Phones that call a bridge, enter a PIN and stay in the call":
                 - button "spike spike.yaml A calm base load and two attack-like bursts":
                 - button "rush-hour problems rush-hour.yaml All users join within a quarter of an hour":
           - region "bridge.yaml":

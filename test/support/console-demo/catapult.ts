@@ -103,7 +103,7 @@ function rerunView(id: string, hostile: string): RerunView {
 }
 
 const scenarios: readonly ScenarioRow[] = [
-  { path: 'bridge.yaml', name: 'bridge', description: 'Phones that call a bridge, key in a PIN and stay for a while', isValid: true },
+  { path: 'bridge.yaml', name: 'bridge', description: 'Phones that call a bridge, enter a PIN and stay in the call', isValid: true },
   { path: 'spike.yaml', name: 'spike', description: 'A calm base load and two attack-like bursts', isValid: true },
   { path: 'rush-hour.yaml', name: 'rush-hour', description: 'All users join within a quarter of an hour', isValid: false },
 ];
@@ -126,7 +126,7 @@ const added = (hostile: string): AddedFilesView => ({
   files: ['spike.yaml'],
   notes: [
     `The password was left out: give it with -e password=...${hostile}`,
-    'left out: requests to ads.example; --keep HOST for one that is yours',
+    'left out: requests to ads.example; use --keep HOST to include a host',
   ],
   command: 'quilt-swarm new spike.yaml --from visit.har',
 });
@@ -176,7 +176,7 @@ function plan({ text, nodes, variables, machines: launchRequest, total = {} }: P
     })),
     thresholds: ['sip_call_setup p(95)<2000', 'sip_mos p(5)>4.0'],
     targets: ['sip:127.0.0.1:5060'],
-    unplaceable: nodes === 1 && launchRequest === undefined ? ['group callers: 0.4 cores have no place: node-1 has 2 cores'] : [],
+    unplaceable: nodes === 1 && launchRequest === undefined ? ['group callers: 0.4 cores do not fit on any node: node-1 has 2 cores'] : [],
   };
 }
 
@@ -221,11 +221,11 @@ export function demoStarted(state: 'launching' | 'failed', hostile: string): Liv
   const said = isRunning
     ? [
         'launching 9 machines: aws eu-central-1 6, gce europe-west3 3',
-        `9 machines are starting; if this program dies: quilt-swarm reap r7f3a2c${hostile}`,
+        `9 instances are starting; if this process crashes: quilt-swarm reap r7f3a2c${hostile}`,
       ]
     : [
         `aws eu-central-1: c7i.large has no capacity${hostile}`,
-        'QUILT_LAUNCH_SHORT: run r7f3a2c got 2 machines and needs 9; what had been launched was ended again',
+        'QUILT_LAUNCH_SHORT: run r7f3a2c got 2 machines and needs 9; the launched instances were terminated',
       ];
   const started = {
     command: `${DEMO_LAUNCH} --yes`,

@@ -71,7 +71,7 @@ export function demoEvents(totalS: number, hostile: string): EventRow[] {
     at(0.352, 'warning', 'threshold', `threshold not met: ${slow}, measured 214 ms`, mark('threshold', slow, 'begin')),
     at(0.37, 'info', 'fault', 'fault latency ends, reverted', mark('fault', 'latency', 'end')),
     at(0.42, 'info', 'threshold', `threshold met again: ${slow}, measured 198 ms`, mark('threshold', slow, 'end', 5000)),
-    at(0.5, 'warning', 'leave', 'node-9 is leaving and releases 3 shards: its machine is taken back'),
+    at(0.5, 'warning', 'leave', 'node-9 is leaving and releases 3 shards: its instance is being reclaimed'),
     at(0.61, 'warning', 'fault', 'fault loss begins: 2 % of packets', mark('fault', 'loss', 'begin')),
     at(0.64, 'info', 'fault', 'fault loss ends, reverted', mark('fault', 'loss', 'end')),
     at(0.65, 'warning', 'threshold', `threshold not met: ${calls}, measured 0.81 %`, mark('threshold', calls, 'begin')),
