@@ -22,7 +22,7 @@ export default defineConfig({
   root: fileURLToPath(new URL('..', import.meta.url)),
   test: {
     pool: 'forks',
-    setupFiles: ['test/support/hang-guard.ts', 'test/support/processor-time.ts', 'test/support/program-gate-setup.ts'],
+    setupFiles: ['test/support/hang-guard.ts', 'test/support/cpu-time.ts', 'test/support/program-gate-setup.ts'],
     globalSetup: ['test/support/run-setup.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,

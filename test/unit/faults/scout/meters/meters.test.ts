@@ -3,18 +3,18 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../node/faults/scout/meters/exposition.ts';
-import { counterIncrease } from '../../../../node/faults/scout/meters/meter.ts';
-import { openHostMeters } from '../../../../node/faults/scout/meters/meters.ts';
-import { processIn } from '../../../../node/faults/scout/meters/proc-text.ts';
-import { MONITOR_ONLY } from '../../../../node/faults/scout/scout-file.ts';
-import { addHostWindow, HOST_DECLARATIONS } from '../../../../node/stats/metrics/host-families.ts';
-import { HOST_METRICS } from '../../../../node/stats/metrics/host-metrics.ts';
-import { createFamilies } from '../../../../node/stats/metrics/metric-families.ts';
-import type { Series } from '../../../../node/stats/stats-types.ts';
-import { parseExpression } from '../../../../node/stats/threshold-syntax.ts';
-import { metricRows } from '../../../support/docs/docs.ts';
-import { metricValuesOf } from '../../../support/faults/host-metric-values.ts';
+import { increaseOf, parsePrometheusSelector, selectSamples } from '../../../../../node/faults/scout/meters/exposition.ts';
+import { counterIncrease } from '../../../../../node/faults/scout/meters/meter.ts';
+import { openHostMeters } from '../../../../../node/faults/scout/meters/meters.ts';
+import { processIn } from '../../../../../node/faults/scout/meters/proc-text.ts';
+import { MONITOR_ONLY } from '../../../../../node/faults/scout/scout-file.ts';
+import { addHostWindow, HOST_DECLARATIONS } from '../../../../../node/stats/metrics/host-families.ts';
+import { HOST_METRICS } from '../../../../../node/stats/metrics/host-metrics.ts';
+import { createFamilies } from '../../../../../node/stats/metrics/metric-families.ts';
+import type { Series } from '../../../../../node/stats/stats-types.ts';
+import { parseExpression } from '../../../../../node/stats/threshold-syntax.ts';
+import { metricRows } from '../../../../support/docs/docs.ts';
+import { metricValuesOf } from '../../../../support/faults/host-metric-values.ts';
 
 /** `filesAt` returns the kernel's files at second 0 and at second 1. */
 function measure(filesAt: (second: number) => Record<string, string>) {
@@ -189,7 +189,7 @@ it.each([
 ])('a host threshold can be written as %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
 
 it("the manual's table matches the list of metrics", () => {
-  const manual = readFileSync(new URL('../../../../docs/scouts.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../../../docs/scouts.md', import.meta.url), 'utf8');
   expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
 });
 

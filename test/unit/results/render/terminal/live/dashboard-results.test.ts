@@ -1,19 +1,19 @@
 // Tests the target results in the live view at different terminal sizes: totals, requests, thresholds and media quality.
 
 import { describe, expect, it } from 'vitest';
-import { addWindowToAggregate, createAggregate } from '../../../../node/results/aggregate/aggregate.ts';
-import { dashboardView } from '../../../../node/results/live/dashboard-view.ts';
-import { renderDashboard, renderPlain } from '../../../../node/results/render/terminal/live/dashboard.ts';
-import { createScoreboard } from '../../../../node/results/render/terminal/live/live.ts';
-import { extendHistory, NO_HISTORY } from '../../../../node/results/render/terminal/live/sparkline.ts';
-import { createStyle } from '../../../../node/results/render/terminal/style.ts';
-import { displayWidth } from '../../../../node/results/render/terminal/text.ts';
-import type { DashboardView, MetricValues, ThresholdResult } from '../../../../node/results/schemas/summary-types.ts';
-import { qualityValues } from '../../../../node/results/summary/quality-metrics.ts';
-import { loadEndpointTypes } from '../../../../node/runtime/registry/endpoint-registry.ts';
-import { createStatistics } from '../../../../node/stats/stats.ts';
-import { sampleDashboardFacts } from '../../../support/results/sample-run.ts';
-import { CLEAN_HEALTH } from '../../../support/results/windows.ts';
+import { addWindowToAggregate, createAggregate } from '../../../../../../node/results/aggregate/aggregate.ts';
+import { dashboardView } from '../../../../../../node/results/live/dashboard-view.ts';
+import { renderDashboard, renderPlain } from '../../../../../../node/results/render/terminal/live/dashboard.ts';
+import { createScoreboard } from '../../../../../../node/results/render/terminal/live/live.ts';
+import { extendHistory, NO_HISTORY } from '../../../../../../node/results/render/terminal/live/sparkline.ts';
+import { createStyle } from '../../../../../../node/results/render/terminal/style.ts';
+import { displayWidth } from '../../../../../../node/results/render/terminal/text.ts';
+import type { DashboardView, MetricValues, ThresholdResult } from '../../../../../../node/results/schemas/summary-types.ts';
+import { qualityValues } from '../../../../../../node/results/summary/quality-metrics.ts';
+import { loadEndpointTypes } from '../../../../../../node/runtime/registry/endpoint-registry.ts';
+import { createStatistics } from '../../../../../../node/stats/stats.ts';
+import { sampleDashboardFacts } from '../../../../../support/results/sample-run.ts';
+import { CLEAN_HEALTH } from '../../../../../support/results/windows.ts';
 
 const registry = await loadEndpointTypes();
 const types = ['http', 'sip'].map((type) => ({ type, metrics: registry.get(type)!.metrics }));
@@ -90,7 +90,9 @@ describe('the live view', () => {
     [80, 23],
     [120, 59],
   ])('at %i columns and %i rows', async (columns, rows) => {
-    await expect(`${draw(columns, rows).join('\n')}\n`).toMatchFileSnapshot(`../../../golden/summary/board-results-${columns}x${rows}.txt`);
+    await expect(`${draw(columns, rows).join('\n')}\n`).toMatchFileSnapshot(
+      `../../../../../golden/summary/board-results-${columns}x${rows}.txt`,
+    );
   });
 
   it('merges media quality over the groups of a type', () => {

@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { beginReading } from '../../../../node/results/sources/shared/reading-builder.ts';
-import { mergeWithSaved, type PulledReading, SAVED_READINGS_FILE } from '../../../../node/results/sources/shared/saved-readings.ts';
-import { chooseSources, entriesOfFile, entryOfFlag } from '../../../../node/results/sources/shared/source-config.ts';
-import { pulledSources, scratchFolder } from '../../../support/results/metric-source-harness.ts';
+import { beginReading } from '../../../../../node/results/sources/shared/reading-builder.ts';
+import { mergeWithSaved, type PulledReading, SAVED_READINGS_FILE } from '../../../../../node/results/sources/shared/saved-readings.ts';
+import { chooseSources, entriesOfFile, entryOfFlag } from '../../../../../node/results/sources/shared/source-config.ts';
+import { pulledSources, scratchFolder } from '../../../../support/results/metric-source-harness.ts';
 
 it.each([
   ['promethus=x', 'did you mean prometheus?'],
@@ -35,7 +35,7 @@ it.each([
 });
 
 it('accepts the example file from the manual', () => {
-  const manual = readFileSync(new URL('../../../../docs/monitoring-sources.md', import.meta.url), 'utf8');
+  const manual = readFileSync(new URL('../../../../../docs/monitoring-sources.md', import.meta.url), 'utf8');
   const entries = entriesOfFile(/```yaml\n(.*?)```/s.exec(manual)![1]!, 'sources.yaml');
   const chosen = entries.ok ? chooseSources(entries.value, pulledSources, (name) => (name.endsWith('KEY') ? 'set' : undefined)) : entries;
   expect(chosen).toMatchObject({ value: [{ timeoutMs: 120_000 }, { settings: { from: '1234567' } }, { clockAheadMs: -90_000 }] });

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { strToU8, zipSync } from 'fflate';
 import { describe, expect, it } from 'vitest';
-import { readWorkbook } from '../../../node/scenario/data/workbook.ts';
+import { readWorkbook } from '../../../../node/scenario/data/workbook.ts';
 
 const MAIN = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
 const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
@@ -43,7 +43,7 @@ const cellOf = (xml: string, more?: Parameters<typeof workbook>[1]): string | un
   cellsOf(workbook(`<row r="1">${xml}</row>`, more))[0]?.[0];
 
 it('reads a workbook saved by LibreOffice', () => {
-  expect(cellsOf(readFileSync(new URL('../../golden/tables/libreoffice.xlsx', import.meta.url)))).toEqual([
+  expect(cellsOf(readFileSync(new URL('../../../golden/tables/libreoffice.xlsx', import.meta.url)))).toEqual([
     ['user', 'pin', 'phone', 'born', 'price', 'ok'],
     ['ann', '0471', '+49301234567', '2026-03-01', '1234.5', 'yes'],
     ['Jürgen', '0007', '00493012345678901234', expect.any(String), '0.1', 'no'],
