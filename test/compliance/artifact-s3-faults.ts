@@ -50,7 +50,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       writeFileSync(path, bytes);
       return path;
     };
-    const expectThere = async (store: ArtifactStore, key: string, bytes: Buffer): Promise<void> => {
+    const expectStored = async (store: ArtifactStore, key: string, bytes: Buffer): Promise<void> => {
       const path = join(lab.folder, 'back');
       expect(unwrapResult(await store.getFile(key, path, neverAborted)).sha256).toBe(hashOf(bytes));
       expect(readFileSync(path).equals(bytes)).toBe(true);
@@ -109,8 +109,8 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       ['RequestTimeTooSkewed', 403, 'clock-skew'],
     ] as const)('reports %s', async (code, status, cause) => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status, body: errorBody(code) } : null);
-      expect(causesOf(await open().putFile('told', fileOf(Buffer.from('x')), { signal: neverAborted }))).toEqual([cause]);
-      expect(unwrapResult(await lab.open().head('told', neverAborted))).toBeNull();
+      expect(causesOf(await open().putFile('rejected', fileOf(Buffer.from('x')), { signal: neverAborted }))).toEqual([cause]);
+      expect(unwrapResult(await lab.open().head('rejected', neverAborted))).toBeNull();
     });
 
     it.each([
@@ -146,7 +146,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       expect(notes).toHaveLength(1);
       expect(notes[0]).toContain(lab.canListParts ? 'resuming the upload' : 'restarting the upload');
       expect(existsSync(`${path}.upload`)).toBe(false);
-      await expectThere(lab.open(), 'cut', bytes);
+      await expectStored(lab.open(), 'cut', bytes);
     });
 
     it('does not resend a part whose response was lost', async () => {
@@ -158,7 +158,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       expect(unwrapResult(await open().putFile('lost-answer', path, { signal: neverAborted })).resumedBytes).toBe(
         lab.canListParts ? PART_BYTES * 2 : 0,
       );
-      await expectThere(lab.open(), 'lost-answer', bytes);
+      await expectStored(lab.open(), 'lost-answer', bytes);
     });
 
     it('finds the object when only the final response was lost', async () => {
@@ -170,7 +170,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       proxy.seen.length = 0;
       expect(unwrapResult(await open().putFile('lost-end', path, { signal: neverAborted })).resumedBytes).toBe(bytes.length);
       expect(proxy.seen.map(({ method }) => method)).toEqual(['HEAD']);
-      await expectThere(lab.open(), 'lost-end', bytes);
+      await expectStored(lab.open(), 'lost-end', bytes);
     });
 
     it('restarts the upload, with a note, if the store cannot list parts', async () => {
@@ -184,20 +184,20 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       const put = unwrapResult(await open().putFile('unlisted', path, { signal: neverAborted, onNote: (note) => notes.push(note) }));
       expect(put.resumedBytes).toBe(0);
       expect(notes.join()).toMatch(/restarting the upload of \S+: the store did not list the uploaded parts/);
-      await expectThere(lab.open(), 'unlisted', bytes);
+      await expectStored(lab.open(), 'unlisted', bytes);
     });
 
     it('restarts the upload if the file has changed or the state file is corrupt', async () => {
-      for (const spoil of ['file', 'state']) {
+      for (const changed of ['file', 'state']) {
         const path = fileOf(randomBytes(PART_BYTES * 2 + 1000));
         proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'cut', afterBytes: 10 } : null);
         expect(causesOf(await open().putFile('changed', path, { signal: neverAborted }))).toEqual(['unreachable']);
-        const bytes = spoil === 'file' ? randomBytes(PART_BYTES * 2) : readFileSync(path);
-        if (spoil === 'file') writeFileSync(path, bytes);
+        const bytes = changed === 'file' ? randomBytes(PART_BYTES * 2) : readFileSync(path);
+        if (changed === 'file') writeFileSync(path, bytes);
         else writeFileSync(`${path}.upload`, readFileSync(`${path}.upload`, 'utf8').slice(0, -20));
         proxy.choose = () => null;
         expect(unwrapResult(await open().putFile('changed', path, { signal: neverAborted })).resumedBytes).toBe(0);
-        await expectThere(lab.open(), 'changed', bytes);
+        await expectStored(lab.open(), 'changed', bytes);
       }
     });
 
@@ -216,7 +216,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Harness>): 
       const sum = taken.reduce((total, each) => total + each, 0);
       expect(sum).toBeGreaterThanOrEqual(bytes.length);
       expect(sum).toBeLessThan(bytes.length + 2000);
-      await expectThere(lab.open(), 'paced', bytes);
+      await expectStored(lab.open(), 'paced', bytes);
     });
 
     it('leaves no file after a truncated response', async () => {

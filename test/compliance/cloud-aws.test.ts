@@ -33,21 +33,21 @@ describe.skipIf(!hasAwsSdk || region === undefined)('against the endpoint of the
     });
     if (!opened.ok) throw new Error(JSON.stringify(opened.problems));
     const cloud = opened.value;
-    const place = region ?? '';
+    const regionName = region ?? '';
     const alive = async () => {
-      const listed = await cloud.list({ region: place, runId: null });
+      const listed = await cloud.list({ region: regionName, runId: null });
       if (!listed.ok) throw new Error(JSON.stringify(listed.problems));
       return listed.value.filter(({ state }) => state === 'pending' || state === 'running');
     };
     return {
       cloud,
-      region: place,
+      region: regionName,
       machineType: 't3.micro',
       userData: '#cloud-config\n',
       count: async () => (await alive()).length,
       until: (predicate) => until('the machines are as expected', predicate, BOUND_MS),
       async close() {
-        for (const { id, runId } of await alive()) await cloud.terminate({ region: place, runId }, [id]);
+        for (const { id, runId } of await alive()) await cloud.terminate({ region: regionName, runId }, [id]);
       },
     };
   });

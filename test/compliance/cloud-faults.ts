@@ -32,7 +32,7 @@ const LISTINGS_MAX = 60;
 const never = new AbortController().signal;
 
 export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<FaultyCloudHarness>): void {
-  const orderFor = (lab: CloudHarness, changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+  const launchRequestFor = (lab: CloudHarness, changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
@@ -52,9 +52,9 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
   /** Returns the runs that can be found by their tags alone, without any local record. */
   const taggedRuns = async (lab: CloudHarness, cloud: Cloud): Promise<readonly string[]> => {
     const machines = await cloud.list({ region: lab.region, runId: null });
-    const around = (await cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
-    if (!machines.ok || !around.ok) throw new Error(JSON.stringify([machines, around]));
-    return [...machines.value.filter(({ state }) => state !== 'gone'), ...around.value].map(({ runId }) => runId);
+    const resources = (await cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
+    if (!machines.ok || !resources.ok) throw new Error(JSON.stringify([machines, resources]));
+    return [...machines.value.filter(({ state }) => state !== 'gone'), ...resources.value].map(({ runId }) => runId);
   };
 
   /** Lists and terminates until several consecutive listings are empty, as the fleet does. */
@@ -94,7 +94,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     it('launches as many instances as possible and explains the shortfall', async () => {
       const lab = await openLab();
       lab.allow(2);
-      const { instances, errors } = await lab.cloud.launch(orderFor(lab), never);
+      const { instances, errors } = await lab.cloud.launch(launchRequestFor(lab), never);
       expect(instances.length).toBe(2);
       expect(await lab.count()).toBe(2);
       expect(errors.length).toBeGreaterThan(0);
@@ -108,20 +108,20 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
 
     it('neither lists nor terminates instances without its tags', async () => {
       const lab = await openLab();
-      const stranger = await lab.addUnrelatedInstance();
-      const { instances } = await lab.cloud.launch(orderFor(lab), never);
+      const unrelated = await lab.addUnrelatedInstance();
+      const { instances } = await lab.cloud.launch(launchRequestFor(lab), never);
       const all = await lab.cloud.list({ region: lab.region, runId: null });
       expect(all.ok && all.value.map(({ id }) => id).sort()).toEqual(instances.map(({ id }) => id).sort());
-      await lab.cloud.terminate({ region: lab.region, runId: 'run1' }, [stranger, ...instances.map(({ id }) => id)]);
+      await lab.cloud.terminate({ region: lab.region, runId: 'run1' }, [unrelated, ...instances.map(({ id }) => id)]);
       await endAll(lab, lab.cloud);
-      expect(await lab.leftovers()).toEqual([stranger]);
+      expect(await lab.leftovers()).toEqual([unrelated]);
       await lab.close();
     });
 
     it('leaves nothing that list and terminate cannot find, whichever call the launcher dies at', async () => {
       const ks = await forEveryCall(async (lab, k) => {
         lab.cutAfter(k);
-        await lab.cloud.launch(orderFor(lab), never);
+        await lab.cloud.launch(launchRequestFor(lab), never);
         const callsMade = lab.calls();
         lab.restore();
         const cloud = await lab.reopen();
@@ -136,7 +136,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
 
     it('leaves nothing if the launcher dies at any call during termination', async () => {
       await forEveryCall(async (lab, k) => {
-        const { instances } = await lab.cloud.launch(orderFor(lab), never);
+        const { instances } = await lab.cloud.launch(launchRequestFor(lab), never);
         const before = lab.calls();
         lab.cutAfter(k);
         await lab.cloud.terminate(
@@ -154,10 +154,10 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     it('ends up with the requested count when a launch is repeated after a death at any call', async () => {
       await forEveryCall(async (lab, k) => {
         lab.cutAfter(k);
-        await lab.cloud.launch(orderFor(lab), never);
+        await lab.cloud.launch(launchRequestFor(lab), never);
         const callsMade = lab.calls();
         lab.restore();
-        const { instances, errors } = await (await lab.reopen()).launch(orderFor(lab), never);
+        const { instances, errors } = await (await lab.reopen()).launch(launchRequestFor(lab), never);
         expect(errors, `killed at call ${k}`).toEqual([]);
         expect(new Set(instances.map(({ id }) => id)).size).toBe(3);
         expect(await lab.count(), `killed at call ${k}`).toBe(3);
@@ -169,7 +169,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       await forEveryCall(async (lab, k) => {
         const controller = new AbortController();
         lab.atCall(k, () => controller.abort());
-        const { instances } = await lab.cloud.launch(orderFor(lab), controller.signal);
+        const { instances } = await lab.cloud.launch(launchRequestFor(lab), controller.signal);
         const callsMade = lab.calls();
         await lab.until(async () => {
           const listed = await lab.cloud.list({ region: lab.region, runId: 'run1' });

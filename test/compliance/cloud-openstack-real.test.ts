@@ -26,7 +26,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   cloudCompliance(typeNamed('openstack'), openRealOpenStackHarness);
 
   let lab: RealOpenStackHarness;
-  const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+  const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'os-0',
     expiresWallMs: 1_900_000_000_000,
@@ -53,14 +53,14 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   afterEach(() => lab.close());
 
   it('gives each instance a floating IP, and releases them all', async () => {
-    const { instances, errors } = await lab.cloud.launch(order({ address: 'reserved' }), never);
+    const { instances, errors } = await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
     expect(errors).toEqual([]);
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(2);
     for (const { publicAddress, privateAddress } of instances) {
       expect(publicAddress).toMatch(/^203\.0\.113\./);
       expect(privateAddress).toMatch(/^10\.77\.0\./);
     }
-    const again = await lab.cloud.launch(order({ address: 'reserved' }), never);
+    const again = await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
     expect(again.errors).toEqual([]);
     expect((await lab.rows('network', 'floatingips', 'floatingips')).length).toBe(2);
     await lab.until(async () => (await lab.alive()).every(({ publicAddress }) => publicAddress !== null));
@@ -69,7 +69,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   });
 
   it('opens only the mesh port, and deletes the security group', async () => {
-    await lab.cloud.launch(order(), never);
+    await lab.cloud.launch(launchRequest(), never);
     const [group] = (await lab.rows('network', 'security-groups', 'security_groups')).filter(({ name }) => name === 'quilt-run1');
     const rules = group?.security_group_rules as ReadonlyArray<{ direction: string; ethertype: string; port_range_min: number | null }>;
     expect(rules.map(({ direction, ethertype, port_range_min }) => `${direction} ${ethertype} ${port_range_min}`).sort()).toEqual([
@@ -86,23 +86,25 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   });
 
   it('falls back to the second type if no host fits the first, and leaves no failed instance', async () => {
-    const { instances, errors } = await lab.cloud.launch(order({ machineTypes: ['m1.giant', 'm1.small'] }), never);
+    const { instances, errors } = await lab.cloud.launch(launchRequest({ machineTypes: ['m1.giant', 'm1.small'] }), never);
     expect(instances.map(({ machineType }) => machineType)).toEqual(['m1.small', 'm1.small']);
     expect(errors).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
     expect(await lab.count()).toBe(2);
   });
 
   it('reports an insufficient quota in validation and at launch', async () => {
-    expect(await lab.cloud.validate(order({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
-    const { instances, errors } = await lab.cloud.launch(order({ count: 11, machineTypes: ['m1.small'] }), never);
+    expect(await lab.cloud.validate(launchRequest({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
+    const { instances, errors } = await lab.cloud.launch(launchRequest({ count: 11, machineTypes: ['m1.small'] }), never);
     expect(errors).toMatchObject([{ cause: 'quota' }]);
     expect(instances.length).toBe(10);
   });
 
   it('validates zones', async () => {
-    expect(await lab.cloud.validate(order({ zones: ['nova'] }))).toEqual([]);
-    expect(await lab.cloud.validate(order({ zones: ['mars'] }))).toMatchObject([{ cause: 'not-found', hint: 'its zones are nova' }]);
-    const { instances, errors } = await lab.cloud.launch(order({ zones: ['mars', 'nova'] }), never);
+    expect(await lab.cloud.validate(launchRequest({ zones: ['nova'] }))).toEqual([]);
+    expect(await lab.cloud.validate(launchRequest({ zones: ['mars'] }))).toMatchObject([
+      { cause: 'not-found', hint: 'its zones are nova' },
+    ]);
+    const { instances, errors } = await lab.cloud.launch(launchRequest({ zones: ['mars', 'nova'] }), never);
     expect(errors).toMatchObject([{ cause: 'not-found' }]);
     expect(instances.map(({ zone }) => zone)).toEqual(['nova', 'nova']);
   });
@@ -115,11 +117,11 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     ['a port without a listener', { OS_AUTH_URL: 'http://127.0.0.1:9/v3' }, 'unreachable'],
   ])('rejects %s with its cause', async (_title, changes: Readonly<Record<string, string>>, cause) => {
     const cloud = await openRealOpenStack({ ...realComponents, environment: (name) => changes[name] ?? process.env[name] });
-    expect(await cloud.validate(order())).toMatchObject([{ cause }]);
+    expect(await cloud.validate(launchRequest())).toMatchObject([{ cause }]);
   });
 
   it('lets an instance delete itself, and nothing else, with the script in its user data', async () => {
-    const [machine, other] = (await lab.cloud.launch(order(), never)).instances;
+    const [machine, other] = (await lab.cloud.launch(launchRequest(), never)).instances;
     const [{ tenant_id }] = (await lab.rows('compute', 'servers/detail', 'servers')) as unknown as [{ tenant_id: string }];
     const metadata = await metadataFor(machine?.id ?? '', tenant_id);
     const userData = await (await fetch(`${metadata.url}/openstack/latest/user_data`)).text();
@@ -149,7 +151,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
       return answer;
     });
     try {
-      await lab.cloud.launch(order({ address: 'reserved' }), never);
+      await lab.cloud.launch(launchRequest({ address: 'reserved' }), never);
     } finally {
       vi.unstubAllGlobals();
     }
@@ -163,7 +165,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   });
 
   it('rejects a region that is not in the catalog, and lists those that are', async () => {
-    expect(await lab.cloud.validate(order({ region: 'Nowhere' }))).toMatchObject([
+    expect(await lab.cloud.validate(launchRequest({ region: 'Nowhere' }))).toMatchObject([
       { cause: 'not-found', hint: expect.stringContaining('RegionOne') },
     ]);
   });

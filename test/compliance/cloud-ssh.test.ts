@@ -60,7 +60,7 @@ function isSleepOfTimer(pid: string): boolean {
   return parent !== '0' && readFileSync(`/proc/${parent}/cmdline`, 'utf8').includes('timer.sh');
 }
 
-const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'order-0',
   expiresWallMs: 1_900_000_000_000,
@@ -86,7 +86,7 @@ async function endAll(cloud: Cloud, instances: readonly Instance[]): Promise<voi
 }
 
 const causesOf = async (cloud: Cloud): Promise<string[]> =>
-  (await cloud.launch(order(), never)).errors.map(({ code, cause }) => `${code} ${cause}`);
+  (await cloud.launch(launchRequest(), never)).errors.map(({ code, cause }) => `${code} ${cause}`);
 
 lowerTestPriority();
 describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, () => {
@@ -131,7 +131,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
   it('terminates an instance at its kill timer, even if its script ignores signals and its leader was killed', () =>
     inLab(async (cloud, machines) => {
       const userData = `#!/bin/sh\ntrap '' TERM HUP INT\nwhile :; do sleep 1; done\n`;
-      await cloud.launch(order({ userData, wallMsMax: 2_500 }), never);
+      await cloud.launch(launchRequest({ userData, wallMsMax: 2_500 }), never);
       const [leader = ''] = readFileSync(join(machines, 'host 0', 'run1.order-0', 'process'), 'utf8').split(' ');
       process.kill(Number(leader), 'SIGKILL');
       const listed = await cloud.list({ region: 'lab', runId: 'run1' });
@@ -143,7 +143,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     inLab(async (cloud, machines) => {
       const userData =
         '#!/bin/sh\nsystemd-run systemctl poweroff || shutdown -P now || echo neither\ntype poweroff\npoweroff\necho still here\n';
-      await cloud.launch(order({ userData }), never);
+      await cloud.launch(launchRequest({ userData }), never);
       await until('it has ended', async () => homesBelow(machines).length === 0);
       const log = readFileSync(join(machines, 'host 0', 'run1.order-0', 'output.log'), 'utf8');
       expect(log).toContain('neither');
@@ -153,7 +153,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
 
   it('cleans up after an instance that exited, including its ticket', () =>
     inLab(async (cloud, machines) => {
-      await cloud.launch(order({ userData: '#!/bin/sh\necho secret >ticket\n' }), never);
+      await cloud.launch(launchRequest({ userData: '#!/bin/sh\necho secret >ticket\n' }), never);
       await until('it has ended', async () => homesBelow(machines).length === 0);
       expect((await cloud.terminate({ region: 'lab', runId: 'run1' }, [])).errors).toEqual([]);
       expect(readdirSync(join(machines, 'host 0'))).toEqual(['lock']);
@@ -161,8 +161,8 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
 
   it('skips a busy host, and reports the shortfall when no hosts are left', () =>
     inLab(async (cloud) => {
-      await cloud.launch(order({ runId: 'other', count: 2 }), never);
-      const { instances, errors } = await cloud.launch(order({ count: 3 }), never);
+      await cloud.launch(launchRequest({ runId: 'other', count: 2 }), never);
+      const { instances, errors } = await cloud.launch(launchRequest({ count: 3 }), never);
       expect(instances.map(({ id }) => id.split(':')[0])).toEqual([HOSTS[2], HOSTS[3]]);
       expect(errors.map(({ code, cause }) => `${code} ${cause}`)).toContain('QUILT_SSH_START capacity');
       expect(errors.at(-1)).toMatchObject({ code: 'QUILT_SSH_SHORT', cause: 'capacity' });
@@ -170,9 +170,9 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
 
   it('chooses by cores and label', () =>
     inLab(async (cloud) => {
-      expect(await cloud.validate(order({ machineTypes: ['c3'], count: 3 }))).toMatchObject([{ code: 'QUILT_SSH_ORDER' }]);
-      expect(await cloud.validate(order({ zones: ['r7'] }))).not.toEqual([]);
-      const { instances } = await cloud.launch(order({ machineTypes: ['c3'], zones: ['r1'] }), never);
+      expect(await cloud.validate(launchRequest({ machineTypes: ['c3'], count: 3 }))).toMatchObject([{ code: 'QUILT_SSH_ORDER' }]);
+      expect(await cloud.validate(launchRequest({ zones: ['r7'] }))).not.toEqual([]);
+      const { instances } = await cloud.launch(launchRequest({ machineTypes: ['c3'], zones: ['r1'] }), never);
       expect(instances).toMatchObject([{ publicAddress: HOSTS[3], machineType: 'c3' }]);
     }));
 

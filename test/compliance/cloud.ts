@@ -23,7 +23,7 @@ const never = new AbortController().signal;
 
 export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHarness>): void {
   let lab: CloudHarness;
-  const order = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+  const launchRequest = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
     runId: 'run1',
     orderId: 'order-0',
     expiresWallMs: 1_900_000_000_000,
@@ -46,7 +46,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
   };
   const idsOf = (instances: readonly Instance[]): string[] => instances.map(({ id }) => id).sort();
   const launch = async (changes?: Partial<CloudLaunchRequest>): Promise<readonly Instance[]> => {
-    const { instances, errors } = await lab.cloud.launch(order(changes), never);
+    const { instances, errors } = await lab.cloud.launch(launchRequest(changes), never);
     expect(errors).toEqual([]);
     return instances;
   };
@@ -66,8 +66,8 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
     });
 
     it('accepts a valid request and plans all of it', async () => {
-      expect(await lab.cloud.validate(order())).toEqual([]);
-      expect(lab.cloud.plan(order()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
+      expect(await lab.cloud.validate(launchRequest())).toEqual([]);
+      expect(lab.cloud.plan(launchRequest()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
       expect(await lab.count()).toBe(0);
     });
 
@@ -76,9 +76,9 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
       ['user data over the limit', { userData: `#!/bin/sh\n${'#'.repeat(type.userDataBytesMax)}` }],
       ['zero instances', { count: 0 }],
     ])('rejects %s with a hint, and creates nothing', async (_title, changes) => {
-      const refusals = await lab.cloud.validate(order(changes));
-      expect(refusals.length).toBeGreaterThan(0);
-      for (const { code, message, hint } of refusals) {
+      const rejections = await lab.cloud.validate(launchRequest(changes));
+      expect(rejections.length).toBeGreaterThan(0);
+      for (const { code, message, hint } of rejections) {
         expect(code).toMatch(/^QUILT_/);
         expect(message).not.toBe('');
         expect(hint ?? '').not.toBe('');
@@ -104,9 +104,9 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
     it('tags every resource with the run and its expiry', async () => {
       await launch({ count: 1 });
       await launch({ count: 1, runId: 'run2', expiresWallMs: 1_900_000_000_001 });
-      const around = (await lab.cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
-      if (!around.ok) throw new Error(JSON.stringify(around.problems));
-      const ends = [...(await listed(null)), ...around.value].map(({ runId, expiresWallMs }) => `${runId} ${expiresWallMs}`);
+      const resources = (await lab.cloud.listNetworkResources?.(lab.region)) ?? { ok: true, value: [] };
+      if (!resources.ok) throw new Error(JSON.stringify(resources.problems));
+      const ends = [...(await listed(null)), ...resources.value].map(({ runId, expiresWallMs }) => `${runId} ${expiresWallMs}`);
       expect([...new Set(ends)].sort()).toEqual(['run1 1900000000000', 'run2 1900000000001']);
     });
 
@@ -139,14 +139,14 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudHar
     });
 
     it('launches nothing if the signal is already aborted', async () => {
-      const { instances } = await lab.cloud.launch(order(), AbortSignal.abort());
+      const { instances } = await lab.cloud.launch(launchRequest(), AbortSignal.abort());
       expect(instances).toEqual([]);
       expect(await lab.count()).toBe(0);
     });
 
     it('lists every instance that an abort in mid-launch left', async () => {
       const controller = new AbortController();
-      const launching = lab.cloud.launch(order(), controller.signal);
+      const launching = lab.cloud.launch(launchRequest(), controller.signal);
       queueMicrotask(() => controller.abort());
       await launching;
       await lab.until(async () => (await listed()).length === (await lab.count()));

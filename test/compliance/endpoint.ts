@@ -75,7 +75,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Endpoint
     });
 
     it.each(SERVER_MODES.flatMap((mood) => (['leave', 'drain', 'now'] as const).map((reason) => [mood, reason] as const)))(
-      'with a target that is %s, leaves in time when told to %s at any stage',
+      'with a target that is %s, leaves in time on a request to %s at any stage',
       async (mood, reason) => {
         server.mode = mood;
         await start();

@@ -53,8 +53,8 @@ async function start(behavior: object, { endpoints = 1, forMs = '2s', gracefulSt
   return lab;
 }
 
-async function run(behavior: object, how?: Run): Promise<WorkerHarness> {
-  const lab = await start(behavior, how);
+async function run(behavior: object, timing?: Run): Promise<WorkerHarness> {
+  const lab = await start(behavior, timing);
   await lab.runAll();
   return lab;
 }
@@ -121,8 +121,8 @@ describe('examples', () => {
       sip_response_time: { kind: 'trend', unit: 'ms' },
     };
     const settings = { target: '127.0.0.1:15072', localIp: '127.0.0.1', rate: 50 };
-    const how = { forMs: '3s', gracefulStop: '3s' };
-    const lab = await run({ command: ['python3', './sipp_supervisor.py'], targets: ['127.0.0.1:15072'], settings, metrics }, how);
+    const timing = { forMs: '3s', gracefulStop: '3s' };
+    const lab = await run({ command: ['python3', './sipp_supervisor.py'], targets: ['127.0.0.1:15072'], settings, metrics }, timing);
     const calls = counterOf(lab.metric('sip_calls'));
     expect(calls).toBeGreaterThan(50);
     expect(counterOf(lab.metric('sip_calls_succeeded'))).toBe(calls);

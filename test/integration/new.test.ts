@@ -13,10 +13,10 @@ const folder = mkdtempSync(join(tmpdir(), 'quilt-new-'));
 
 const textOf = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
-const quilt = (words: readonly string[], input = ''): Promise<{ code: number; said: string }> =>
+const quilt = (words: readonly string[], input = ''): Promise<{ code: number; output: string }> =>
   new Promise((resolve) => {
     const child = execFile(process.execPath, [main, ...words], { cwd: folder }, (error, stdout, stderr) =>
-      resolve({ code: Number(error?.code ?? 0), said: stdout + stderr }),
+      resolve({ code: Number(error?.code ?? 0), output: stdout + stderr }),
     );
     child.stdin?.end(input);
   });
@@ -25,8 +25,8 @@ it('creates a scenario from a file and the table next to it', async () => {
   mkdirSync(join(folder, 'calls'));
   writeFileSync(join(folder, 'calls/my call.xml'), '<scenario><send>INVITE sip:[field1]@[remote_ip]\n[field0]</send></scenario>');
   writeFileSync(join(folder, 'calls/people.csv'), 'SEQUENTIAL\nann;one\n');
-  const { code, said } = await quilt(['new', 'sub.yaml', '--from', 'calls/my call.xml']);
-  expect([code, said]).toEqual([
+  const { code, output } = await quilt(['new', 'sub.yaml', '--from', 'calls/my call.xml']);
+  expect([code, output]).toEqual([
     0,
     expect.stringContaining('wrote sub.yaml\nnote: users are read from calls/people.csv\nnote: the scenario calls 127'),
   ]);
@@ -34,8 +34,8 @@ it('creates a scenario from a file and the table next to it', async () => {
 });
 
 it('creates a scenario from standard input', async () => {
-  const { code, said } = await quilt(['new', '--from', '-', 'typed.yaml'], "curl 'http://127.0.0.1:1/a' -d x=1");
-  expect([code, said]).toEqual([0, expect.stringContaining('wrote typed.yaml\nnext:')]);
+  const { code, output } = await quilt(['new', '--from', '-', 'typed.yaml'], "curl 'http://127.0.0.1:1/a' -d x=1");
+  expect([code, output]).toEqual([0, expect.stringContaining('wrote typed.yaml\nnext:')]);
   expect(textOf('typed.yaml')).toContain('url: /a\n');
 });
 
@@ -63,10 +63,10 @@ it('never overwrites a file, and writes nothing if the input is missing', async 
 it('a recording given as the scenario path is kept, with a hint on how to convert it', async () => {
   writeFileSync(join(folder, 'visit.har'), '{"log": {"entries": []}}');
   writeFileSync(join(folder, 'requests.sh'), 'curl http://127.0.0.1:1/');
-  const said = await Promise.all(['visit.har', 'requests.sh'].map((name) => quilt(['new', name])));
-  expect(said).toMatchObject([
-    { code: 104, said: expect.stringContaining('quilt-swarm new --from visit.har') },
-    { code: 104, said: expect.stringContaining('quilt-swarm new --from requests.sh') },
+  const output = await Promise.all(['visit.har', 'requests.sh'].map((name) => quilt(['new', name])));
+  expect(output).toMatchObject([
+    { code: 104, output: expect.stringContaining('quilt-swarm new --from visit.har') },
+    { code: 104, output: expect.stringContaining('quilt-swarm new --from requests.sh') },
   ]);
   expect(textOf('requests.sh')).toContain('curl');
 });

@@ -74,7 +74,7 @@ beforeAll(async () => {
     labels: { region: EVIL },
     health: null,
   };
-  const board = {
+  const dashboard = {
     boardVersion: 1,
     scenario: EVIL,
     phase: 'running',
@@ -92,7 +92,15 @@ beforeAll(async () => {
     note: EVIL,
     spending: null,
   };
-  const status = { runId: EVIL, shards: 1, shardsOwned: 1, sinceT0Ms: 1, nodes: [node], notes: [{ level: 'info', text: EVIL }], board };
+  const status = {
+    runId: EVIL,
+    shards: 1,
+    shardsOwned: 1,
+    sinceT0Ms: 1,
+    nodes: [node],
+    notes: [{ level: 'info', text: EVIL }],
+    board: dashboard,
+  };
   control = await serveControl(socketPathOf(join(folder, 'live')), async () => ({ ok: true, value: status }));
 });
 afterAll(async () => {

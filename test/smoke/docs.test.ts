@@ -96,10 +96,10 @@ describe.each(pages)('%s', (page) => {
     const inBlocks = blocksOf(markdown)
       .filter(({ language: name }) => name === 'sh')
       .flatMap(({ text }) => commandsOf(text));
-    const complaints: string[] = [];
-    for (const words of inBlocks) complaints.push(...(await commandLineErrors(root, words, 'whole')));
-    for (const words of inlineCommands(markdown)) complaints.push(...(await commandLineErrors(root, words, 'mentioned')));
-    expect(complaints).toEqual([]);
+    const errors: string[] = [];
+    for (const words of inBlocks) errors.push(...(await commandLineErrors(root, words, 'whole')));
+    for (const words of inlineCommands(markdown)) errors.push(...(await commandLineErrors(root, words, 'mentioned')));
+    expect(errors).toEqual([]);
   });
 
   it('wraps its prose, so that diffs show single lines', () => {

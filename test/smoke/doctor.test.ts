@@ -45,7 +45,7 @@ function runDoctor({ candidate, aptGet }: Stage) {
     status: answer.status,
     sipp: findings.parts.find(({ name }) => name === 'sipp'),
     asked: existsSync(logPath) ? readFileSync(logPath, 'utf8').trim().split('\n') : [],
-    said: answer.stderr,
+    output: answer.stderr,
   };
 }
 
@@ -66,9 +66,9 @@ describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
   });
 
   it('reports a failed installation and its consequence, but succeeds if the component is optional', () => {
-    const { status, sipp, said } = runDoctor({ candidate: '3.6.1-1', aptGet: 'exit 100' });
+    const { status, sipp, output } = runDoctor({ candidate: '3.6.1-1', aptGet: 'exit 100' });
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: false });
     expect(sipp?.cost).toContain('SIPp');
-    expect(said).toContain('could not install sip-tester');
+    expect(output).toContain('could not install sip-tester');
   });
 });

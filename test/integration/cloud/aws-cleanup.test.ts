@@ -82,8 +82,8 @@ it('finds volumes retained by a launch template by their tags and deletes them',
   expect(lab.account.volumes.size).toBe(2);
   for (const instance of lab.account.alive()) lab.account.end(instance);
   lab.fake.advance(60_000);
-  const around = await cloud.listNetworkResources?.(LAB_REGION);
-  expect(around?.ok && around.value.filter(({ kind }) => kind === 'disk').map(({ runId }) => runId)).toEqual(['run1', 'run1']);
+  const resources = await cloud.listNetworkResources?.(LAB_REGION);
+  expect(resources?.ok && resources.value.filter(({ kind }) => kind === 'disk').map(({ runId }) => runId)).toEqual(['run1', 'run1']);
   expect(await terminateFleet(fleet, launched.value.record)).toEqual([]);
   expect([lab.account.leftovers(), records.size]).toEqual([[], 0]);
 });
@@ -120,8 +120,8 @@ it('stops retrying when the credentials have expired', async () => {
 it('waits only until the deadline for a security group that is still in use', async () => {
   const { instances } = await lab.cloud.launch(request, never);
   const [group] = lab.account.groups.keys();
-  const stranger = lab.account.instances.get(lab.account.addForeignInstance());
-  if (stranger !== undefined) lab.account.instances.set(stranger.id, { ...stranger, groups: [group ?? ''] });
+  const foreign = lab.account.instances.get(lab.account.addForeignInstance());
+  if (foreign !== undefined) lab.account.instances.set(foreign.id, { ...foreign, groups: [group ?? ''] });
   const untilMs = lab.fake.nowMs() + 30_000;
   const { errors } = await lab.cloud.terminate(filter, instances.map(({ id }) => id), untilMs); // biome-ignore format: one line
   expect(errors).toMatchObject([{ hint: expect.stringContaining('describe-network-interfaces') }]);

@@ -17,7 +17,7 @@ beforeEach(async () => {
 afterEach(() => lab.close());
 
 const never = new AbortController().signal;
-const order: CloudLaunchRequest = {
+const launchRequest: CloudLaunchRequest = {
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 1_900_000_000_000,
@@ -47,11 +47,11 @@ it('applies the options to every instance and lists them in the plan', async () 
   const extras = readLaunchSettings(environment(values));
   if ('code' in extras) throw new Error(extras.message);
   const cloud = openWith(extras);
-  expect(await cloud.validate(order)).toEqual([]);
-  expect(cloud.plan(order).notes).toEqual(
+  expect(await cloud.validate(launchRequest)).toEqual([]);
+  expect(cloud.plan(launchRequest).notes).toEqual(
     expect.arrayContaining(['key pair mine', 'instance profile quilt-evidence', 'launch template ours, version 3']),
   );
-  const { instances, errors } = await cloud.launch(order, never);
+  const { instances, errors } = await cloud.launch(launchRequest, never);
   expect(errors).toEqual([]);
   expect(instances.length).toBe(2);
   for (const { request } of lab.account.alive())
@@ -70,13 +70,13 @@ it('applies custom tags to all resources and allows SSH from the given addresses
     ],
     sshFrom: ['203.0.113.7/32'],
   });
-  const reserved = { ...order, address: 'reserved' as const };
+  const reserved = { ...launchRequest, address: 'reserved' as const };
   expect(await cloud.validate(reserved)).toEqual([]);
   expect((await cloud.launch(reserved, never)).errors).toEqual([]);
   const { addresses, groups } = lab.account;
-  const things = [...lab.account.alive(), ...addresses.values(), ...groups.values()];
-  expect(things.map(({ tags }) => `${tags.get('CostCenter')} ${tags.get('Name')} ${tags.get('quilt-run')}`)).toEqual(
-    things.map(() => '42 load run1'),
+  const resources = [...lab.account.alive(), ...addresses.values(), ...groups.values()];
+  expect(resources.map(({ tags }) => `${tags.get('CostCenter')} ${tags.get('Name')} ${tags.get('quilt-run')}`)).toEqual(
+    resources.map(() => '42 load run1'),
   );
   const kinds = (lab.account.alive()[0]?.request.TagSpecification ?? []) as readonly { ResourceType: string; Tag: unknown }[];
   expect(JSON.stringify(kinds.find(({ ResourceType }) => ResourceType === 'volume'))).toContain('CostCenter');
@@ -88,8 +88,8 @@ it.each([
   [{ LaunchTemplate: { LaunchTemplateName: 'theirs', Version: '$Default' } }, 'QUILT_AWS_LAUNCH_TEMPLATE'],
   [{ IamInstanceProfile: { Name: 'their-role' } }, 'QUILT_AWS_INSTANCE_PROFILE'],
 ])('reports a missing resource before anything is provisioned: %j', async (extras, name) => {
-  const [refusal] = await openWith(extras).validate(order);
-  expect(refusal).toMatchObject({ cause: expect.stringMatching(/^(not-found|invalid)$/), hint: expect.stringContaining(name) });
+  const [rejection] = await openWith(extras).validate(launchRequest);
+  expect(rejection).toMatchObject({ cause: expect.stringMatching(/^(not-found|invalid)$/), hint: expect.stringContaining(name) });
   expect(lab.account.alive()).toEqual([]);
 });
 
@@ -163,18 +163,18 @@ describe('an account without a default VPC', () => {
 
   it('is reported with a hint before anything is provisioned', async () => {
     const hint = expect.stringContaining('QUILT_AWS_SUBNET=subnet-');
-    expect(await openWith({}).validate(order)).toMatchObject([{ cause: 'invalid', hint }]);
+    expect(await openWith({}).validate(launchRequest)).toMatchObject([{ cause: 'invalid', hint }]);
     const broken = (await openWith({}).check(LAB_REGION)).filter(({ isOk }) => !isOk);
     expect(broken).toMatchObject([{ name: 'network', remedy: hint }]);
   });
 
   it('launches in the configured subnets, with a security group in their VPC', async () => {
     const cloud = openWith({}, [ONE, TWO]);
-    expect(await cloud.validate(order)).toEqual([]);
+    expect(await cloud.validate(launchRequest)).toEqual([]);
     expect((await cloud.check(LAB_REGION)).filter(({ isOk }) => !isOk)).toEqual([]);
     lab.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
     // Two launch requests of one run create its security group concurrently.
-    const launched = await Promise.all([cloud.launch(order, never), cloud.launch({ ...order, orderId: 'aws-1' }, never)]);
+    const launched = await Promise.all([cloud.launch(launchRequest, never), cloud.launch({ ...launchRequest, orderId: 'aws-1' }, never)]);
     expect(launched.flatMap(({ errors }) => errors)).toEqual([]);
     expect(lab.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
     expect([...lab.account.groups.values()].map(({ vpc }) => vpc)).toEqual(['vpc-2']);
@@ -187,7 +187,9 @@ describe('an account without a default VPC', () => {
     ['in different VPCs', [ONE, OTHER], {}, 'different VPCs: vpc-2, vpc-3'],
     ['outside the requested zones', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
   ])('rejects subnets %s', async (_title, subnetIds, changes, message) => {
-    expect(await openWith({}, subnetIds).validate({ ...order, ...changes })).toMatchObject([{ message: expect.stringContaining(message) }]);
+    expect(await openWith({}, subnetIds).validate({ ...launchRequest, ...changes })).toMatchObject([
+      { message: expect.stringContaining(message) },
+    ]);
   });
 
   it('reads the subnets from the environment', () => {

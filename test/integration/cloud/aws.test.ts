@@ -22,7 +22,7 @@ const [ZONE_A, ZONE_B] = ZONES as [string, string, string];
 const IMAGE = 'ami-0123456789abcdef0';
 const filter = { region: LAB_REGION, runId: 'run1' };
 
-const orderWith = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
+const launchRequestWith = (changes: Partial<CloudLaunchRequest> = {}): CloudLaunchRequest => ({
   runId: 'run1',
   orderId: 'aws-0',
   expiresWallMs: 1_900_000_000_000,
@@ -47,7 +47,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     lab = await openEc2Harness(client);
   });
   afterEach(() => lab.close());
-  const launch = (changes: Partial<CloudLaunchRequest> = {}): Promise<LaunchOutcome> => lab.cloud.launch(orderWith(changes), never);
+  const launch = (changes: Partial<CloudLaunchRequest> = {}): Promise<LaunchOutcome> => lab.cloud.launch(launchRequestWith(changes), never);
   const allow = (market: string, type: string, zone: string, machines: number): unknown =>
     lab.account.capacity.set(`${market}/${type}/${zone}`, machines);
   const calls = (action: string): number => lab.fake.log.filter((each) => each === action).length;
@@ -102,14 +102,14 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('terminates surplus instances when a retry uses a different zone', async () => {
       allow('on-demand', LAB_TYPE, ZONE_A, 0);
-      const order = orderWith({ zones: [ZONE_A, ZONE_B], count: 25 });
-      const first = await lab.cloud.launch(order, never);
+      const launchRequest = launchRequestWith({ zones: [ZONE_A, ZONE_B], count: 25 });
+      const first = await lab.cloud.launch(launchRequest, never);
       expect(first.instances.length).toBe(25);
       // Two instances are terminated, so the request is incomplete, and the first zone has capacity again.
       const [one, two] = first.instances.map(({ id }) => id) as [string, string];
       await lab.cloud.terminate(filter, [one, two]);
       lab.account.capacity.clear();
-      const second = await lab.cloud.launch(order, never);
+      const second = await lab.cloud.launch(launchRequest, never);
       expect(second.errors).toEqual([]);
       expect(lab.account.alive().length).toBe(25);
     });
@@ -190,10 +190,10 @@ describe.each(clients)('EC2 through the %s client', (client) => {
         QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence',
         QUILT_AWS_LAUNCH_TEMPLATE: 'ours',
       });
-      expect(await own.validate(orderWith())).toEqual([]);
+      expect(await own.validate(launchRequestWith())).toEqual([]);
       const template = await openCloud(lab.fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'with-role' });
       expect(await template.checkRole?.(LAB_REGION)).toEqual([]);
-      expect(await lab.cloud.validate(orderWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
+      expect(await lab.cloud.validate(launchRequestWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
       const { instances } = await launch({ address: 'reserved', markets: ['spot'] });
       await lab.cloud.terminate(filter, [instances[0]?.id ?? '']);
       // Only an address that is still associated needs to be disassociated.
@@ -307,19 +307,19 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ['an invalid port', { meshPort: 0 }, 'invalid', '65535'],
       ['invalid tag values', { runId: 'a b' }, 'invalid', 'letters'],
     ])('detects %s', async (_title, changes, cause, hint) => {
-      const [refusal] = await lab.cloud.validate(orderWith(changes));
-      expect(refusal).toMatchObject({ cause, hint: expect.stringContaining(hint) });
+      const [rejection] = await lab.cloud.validate(launchRequestWith(changes));
+      expect(rejection).toMatchObject({ cause, hint: expect.stringContaining(hint) });
       expect(lab.account.leftovers()).toEqual([]);
     });
 
     it('accepts exactly 16 KB of user data, and both CPU architectures', async () => {
-      expect(await lab.cloud.validate(orderWith({ userData: '#'.repeat(16_384) }))).toEqual([]);
-      expect(await lab.cloud.validate(orderWith({ machineTypes: ['c7g.large'] }))).toEqual([]);
+      expect(await lab.cloud.validate(launchRequestWith({ userData: '#'.repeat(16_384) }))).toEqual([]);
+      expect(await lab.cloud.validate(launchRequestWith({ machineTypes: ['c7g.large'] }))).toEqual([]);
     });
 
     it('detects a missing permission with a dry run', async () => {
       lab.fake.denied.add('ec2:CreateTags');
-      expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'permission' }]);
+      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'permission' }]);
     });
 
     it.each([
@@ -328,18 +328,18 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ['AuthFailure', 'AWS_ACCESS_KEY_ID'],
     ])('gives a hint for %s', async (code, hint) => {
       lab.fake.faults.push({ action: null, times: 1000, code });
-      expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'credentials', hint: expect.stringContaining(hint) }]);
+      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'credentials', hint: expect.stringContaining(hint) }]);
     });
 
     it('rejects an unknown access key', async () => {
       const cloud = await openCloud(lab.fake, client, { AWS_ACCESS_KEY_ID: 'AKIDSTRANGER' });
-      expect(await cloud.validate(orderWith())).toMatchObject([{ cause: 'credentials' }]);
+      expect(await cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'credentials' }]);
       expect(await cloud.check(LAB_REGION)).toMatchObject([{ name: 'credentials', isOk: false }]);
     });
 
     it('reports an unreachable provider', async () => {
       await lab.fake.close();
-      expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'unreachable' }]);
+      expect(await lab.cloud.validate(launchRequestWith())).toMatchObject([{ cause: 'unreachable' }]);
       expect(await lab.cloud.check(LAB_REGION)).toMatchObject([{ name: 'reachability', isOk: false }]);
     });
   });

@@ -31,7 +31,7 @@ const PATIENCE_MS = 300_000;
 const SUMMARY = 'report/summary.json';
 const BOOT_LOG = `${BOOT_FOLDER}/boot.log`;
 
-const readIfThere = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+const readIfExists = (path: string): string => (existsSync(path) ? readFileSync(path, 'utf8') : '');
 const urlOf = (server: Server): string => {
   const { address, port } = server.address() as AddressInfo;
   return `http://${address}:${port}`;
@@ -129,8 +129,8 @@ groups:
 
   it('joins with the user data of each provider, including Ubuntu’s unit order and a minute without network', async () => {
     const data = join(folder, 'seed');
-    const words = ['--scenario', scenario(3), '--expect-nodes', '3', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data];
-    const seed = start('seed', ...words, '--join-within', '10m', '--json');
+    const seedArgs = ['--scenario', scenario(3), '--expect-nodes', '3', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data];
+    const seed = start('seed', ...seedArgs, '--join-within', '10m', '--json');
     await until('the ticket is printed', () => seed.text.out.includes('\n'), PATIENCE_MS);
     const ticket = seed.text.out.split('\n')[0] as string;
     const served = await serveLabProgram(dirname(program), folder, lab.address, CLOUD_INIT_LAUNCHES.length);
@@ -146,7 +146,7 @@ groups:
     const code = await seed.ended;
     await served.server.close();
     // Only the coordinator has the report, and any node may have been the coordinator.
-    const reports = [readIfThere(join(data, SUMMARY)), ...lab.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`))];
+    const reports = [readIfExists(join(data, SUMMARY)), ...lab.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`))];
     const report = reports.find((text) => text !== '') ?? '';
     expectPassed(code, report, `${seed.text.err}\n${logs()}`);
     const summary = JSON.parse(report) as Summary;
@@ -164,7 +164,7 @@ groups:
   it('powers off when its node crashes or its launcher dies', async () => {
     const { child, text } = launch(scenario(1800), 2);
     await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
-    expect({ code: child.exitCode, said: text.err, logs: logs() }).toMatchObject({ code: null });
+    expect({ code: child.exitCode, stderr: text.err, logs: logs() }).toMatchObject({ code: null });
     const [first, second] = lab.machines as [LabMachine, LabMachine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);

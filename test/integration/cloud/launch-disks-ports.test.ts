@@ -21,14 +21,14 @@ const LOAD = { orderId: 'load-0', count: 1 };
 const HUGE_GB = 10_000_000;
 
 /** Launches a committee instance and a load instance in one region. Returns a function that terminates both. */
-async function launchBoth(cloud: Cloud, order: CloudLaunchRequest): Promise<() => Promise<unknown>> {
+async function launchBoth(cloud: Cloud, launchRequest: CloudLaunchRequest): Promise<() => Promise<unknown>> {
   const ids: string[] = [];
   for (const changes of [COMMITTEE, LOAD]) {
-    const { instances, errors } = await cloud.launch({ ...order, ...changes }, never);
+    const { instances, errors } = await cloud.launch({ ...launchRequest, ...changes }, never);
     expect(errors).toEqual([]);
     ids.push(...instances.map(({ id }) => id));
   }
-  return () => cloud.terminate(order, ids);
+  return () => cloud.terminate(launchRequest, ids);
 }
 
 function temporaryFolder(): string {
@@ -39,7 +39,7 @@ function temporaryFolder(): string {
 
 describe('aws', () => {
   const client = hasAwsSdk ? 'library' : 'small';
-  const order = gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], count: 1 });
+  const launchRequest = gceLaunchRequest({ region: LAB_REGION, machineTypes: [LAB_TYPE], count: 1 });
   const openLab = async () => {
     const lab = await openEc2Harness(client);
     onTestFinished(() => lab.close());
@@ -48,7 +48,7 @@ describe('aws', () => {
 
   it('gives the committee its own security group and a larger root volume, and deletes both groups', async () => {
     const { cloud, account } = await openLab();
-    const terminate = await launchBoth(cloud, order);
+    const terminate = await launchBoth(cloud, launchRequest);
     const [member, load] = account.alive();
     expect(member?.request.BlockDeviceMapping).toMatchObject([
       { DeviceName: '/dev/xvda', Ebs: { VolumeSize: '100', DeleteOnTermination: 'true' } },
@@ -62,14 +62,15 @@ describe('aws', () => {
 
   it("enlarges an image's own root device, and never shrinks it", async () => {
     const { cloud, account } = await openLab();
-    for (const dataGB of [96, 10]) await cloud.launch({ ...order, orderId: `o${dataGB}`, image: 'ami-0123456789abcdef0', dataGB }, never);
+    for (const dataGB of [96, 10])
+      await cloud.launch({ ...launchRequest, orderId: `o${dataGB}`, image: 'ami-0123456789abcdef0', dataGB }, never);
     expect(account.alive().map(({ request }) => request.BlockDeviceMapping)).toMatchObject([[{ DeviceName: '/dev/sda1' }], undefined]);
   });
 
   it('rejects a launch template whose root volume is too small', async () => {
     const cloud = await openCloud((await openLab()).fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'small-root' });
-    expect(await cloud.validate({ ...order, dataGB: 12 })).toEqual([]);
-    expect(await cloud.validate({ ...order, dataGB: 13 })).toMatchObject([
+    expect(await cloud.validate({ ...launchRequest, dataGB: 12 })).toEqual([]);
+    expect(await cloud.validate({ ...launchRequest, dataGB: 13 })).toMatchObject([
       { message: expect.stringContaining('a root volume of 16 GB, but this run needs 17 GB') },
     ]);
   });
@@ -135,9 +136,9 @@ it('ssh rejects a host with too little free space', async () => {
       error: null,
     };
   });
-  const order = gceLaunchRequest({ region: 'lab', machineTypes: ['host'], count: 1, userData: '' });
-  expect(await cloud.validate({ ...order, dataGB: 0 })).toEqual([]);
-  expect(await cloud.validate({ ...order, dataGB: HUGE_GB })).toMatchObject([
+  const launchRequest = gceLaunchRequest({ region: 'lab', machineTypes: ['host'], count: 1, userData: '' });
+  expect(await cloud.validate({ ...launchRequest, dataGB: 0 })).toEqual([]);
+  expect(await cloud.validate({ ...launchRequest, dataGB: HUGE_GB })).toMatchObject([
     { message: expect.stringMatching(/^one has \d+ GB free in /) },
   ]);
 });
@@ -145,6 +146,6 @@ it('ssh rejects a host with too little free space', async () => {
 it('local rejects instances that need more space than is free', async () => {
   const folder = join(temporaryFolder(), 'not', 'yet');
   const cloud = await localType.create({ environment: () => folder, wallNowMs: () => 0, sleep: async () => {}, random: () => 0 });
-  const refusals = cloud.ok && (await cloud.value.validate(gceLaunchRequest({ machineTypes: ['c1'], dataGB: HUGE_GB })));
-  expect(refusals).toMatchObject([{ message: expect.stringContaining(`this run needs 3 x ${HUGE_GB} GB`) }]);
+  const rejections = cloud.ok && (await cloud.value.validate(gceLaunchRequest({ machineTypes: ['c1'], dataGB: HUGE_GB })));
+  expect(rejections).toMatchObject([{ message: expect.stringContaining(`this run needs 3 x ${HUGE_GB} GB`) }]);
 });

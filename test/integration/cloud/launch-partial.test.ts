@@ -215,9 +215,9 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
 
 it('a committee continues without a member whose launch request stays open, and records its instance', async () => {
   const mock = await openstack();
-  const launch: Cloud['launch'] = async (order, signal) => {
-    const outcome = await mock.cloud.launch(order, signal);
-    if (order.orderId === 'c0' && !signal.aborted) await once(signal, 'abort');
+  const launch: Cloud['launch'] = async (launchRequest, signal) => {
+    const outcome = await mock.cloud.launch(launchRequest, signal);
+    if (launchRequest.orderId === 'c0' && !signal.aborted) await once(signal, 'abort');
     return outcome;
   };
   const { fleet, records } = fleetOn({ ...mock, cloud: { ...mock.cloud, launch } });
@@ -233,8 +233,8 @@ describe('the requests of one launch', () => {
   };
 
   it('share the Elastic IP quota of an AWS region', async () => {
-    const { cloud, request: order } = await aws();
-    const reserved = { ...order, address: 'reserved' } as const;
+    const { cloud, request: launchRequest } = await aws();
+    const reserved = { ...launchRequest, address: 'reserved' } as const;
     expect(await errorsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
     expect(await errorsOf(cloud, reserved, reserved)).toEqual([
       expect.stringContaining('6 Elastic IP addresses are needed for the whole launch'),
@@ -242,9 +242,11 @@ describe('the requests of one launch', () => {
   });
 
   it('share the quotas of an OpenStack project', async () => {
-    const { cloud, request: order } = await openstack();
-    expect(await errorsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
-    expect(await errorsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 more instances are needed')]);
+    const { cloud, request: launchRequest } = await openstack();
+    expect(await errorsOf(cloud, { ...launchRequest, count: 17 }, launchRequest)).toEqual([]);
+    expect(await errorsOf(cloud, { ...launchRequest, count: 18 }, launchRequest)).toEqual([
+      expect.stringContaining('21 more instances are needed'),
+    ]);
   });
 
   it('need distinct ssh hosts', async () => {
@@ -258,9 +260,9 @@ describe('the requests of one launch', () => {
       folder: 'f',
     }));
     const cloud = createSshCloud(new Map([['lab', hosts]]), async () => ({ lines: [], error: null }));
-    const order = (type: string, count: number) => gceLaunchRequest({ region: 'lab', machineTypes: [type], count, userData: '' });
-    expect(await errorsOf(cloud, order('host', 2), order('c8', 1))).toEqual([]);
-    expect(await errorsOf(cloud, order('host', 3), order('c8', 1))).toEqual([
+    const launchRequest = (type: string, count: number) => gceLaunchRequest({ region: 'lab', machineTypes: [type], count, userData: '' });
+    expect(await errorsOf(cloud, launchRequest('host', 2), launchRequest('c8', 1))).toEqual([]);
+    expect(await errorsOf(cloud, launchRequest('host', 3), launchRequest('c8', 1))).toEqual([
       'this launch needs 4 hosts of lab in total, but only 3 match',
     ]);
   });

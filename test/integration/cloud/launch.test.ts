@@ -87,7 +87,7 @@ const start = (...args: string[]): Started => startIn(folder, args);
 interface Started {
   readonly child: ChildProcess;
   readonly ended: Promise<Ended>;
-  readonly said: () => string;
+  readonly output: () => string;
 }
 
 function startIn(cwd: string, args: readonly string[]): Started {
@@ -106,7 +106,7 @@ function startIn(cwd: string, args: readonly string[]): Started {
     stderr += bytes;
   });
   const ended = new Promise<Ended>((done) => child.on('close', (code) => done({ code, stdout, stderr })));
-  return { child, ended, said: () => stderr };
+  return { child, ended, output: () => stderr };
 }
 
 beforeEach(async () => {
@@ -176,7 +176,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
 
   it('with a committee, listens on no port and gets the full report after being paused past the end of the run', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(4));
-    const { child, said, ended } = start(
+    const { child, output, ended } = start(
       'launch',
       'short.yaml',
       '--on',
@@ -189,9 +189,9 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       '--out',
       'csv=rows.csv',
     );
-    await until('the run has started', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
+    await until('the run has started', () => output().includes('running 00:') || child.exitCode !== null, 90_000);
     child.kill('SIGSTOP');
-    expect(listeningPorts(child.pid as number), said()).toEqual([]);
+    expect(listeningPorts(child.pid as number), output()).toEqual([]);
     // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>
       readdirSync(join(folder, 'machines')).filter((name) =>
@@ -217,8 +217,8 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   /** Kills `lost` of the three committee members after the load has run for a few seconds. */
   async function loseMembers(lost: number): Promise<Ended> {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
-    const { child, said, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
-    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(said()) || child.exitCode !== null, 90_000);
+    const { child, output, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
+    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(output()) || child.exitCode !== null, 90_000);
     const members = readLocalInstances(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
     for (const member of members.slice(0, lost)) signalLocalInstance(member, 'SIGKILL');
     const result = await ended;
@@ -271,10 +271,10 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
       expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
       for (const machine of readdirSync(join(folder, 'machines'))) {
-        const said = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
-        expect(said).toContain('artifacts remain on this machine');
-        expect(said).toContain('AWS_ACCESS_KEY_ID');
-        expect(said).toContain('exit 0: power off');
+        const output = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
+        expect(output).toContain('artifacts remain on this machine');
+        expect(output).toContain('AWS_ACCESS_KEY_ID');
+        expect(output).toContain('exit 0: power off');
       }
       // The instances receive the bucket URL but not the secret.
       const holders = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
@@ -285,15 +285,15 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
 
   it('when killed, leaves self-terminating instances and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
-    const { child, said } = start('launch', 'long.yaml', '--on', 'local:eu:c1=2');
-    await until('the run has started', () => said().includes('running 00:'), 60_000);
+    const { child, output } = start('launch', 'long.yaml', '--on', 'local:eu:c1=2');
+    await until('the run has started', () => output().includes('running 00:'), 60_000);
     child.kill('SIGKILL');
     const cloud = await openLocal();
     await until('instances without a coordinator have terminated', async () => (await alive(cloud)) === 0, 60_000);
     const [record] = readdirSync(join(folder, '.quilt', 'launches'));
     const runId = record?.replace('.json', '') ?? '';
-    const told = `run ${runId}: nothing is left in local eu`;
-    expect(await startIn(programFolder, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(told) });
+    const message = `run ${runId}: nothing is left in local eu`;
+    expect(await startIn(programFolder, ['reap']).ended).toMatchObject({ code: 0, stdout: expect.stringContaining(message) });
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
@@ -328,7 +328,7 @@ describe.skipIf(need.isMissing)(need.title('a local cloud instance'), { timeout:
       joinFlags: [],
       folder: 'machine',
     });
-    const order = {
+    const launchRequest = {
       runId: 'r1',
       orderId: 'local-0',
       expiresWallMs: 1,
@@ -343,7 +343,7 @@ describe.skipIf(need.isMissing)(need.title('a local cloud instance'), { timeout:
       meshPort: 0,
       wallMsMax: 1000,
     };
-    const launched = await cloud.launch(order, new AbortController().signal);
+    const launched = await cloud.launch(launchRequest, new AbortController().signal);
     expect(launched).toMatchObject({ errors: [], instances: [{ state: 'running' }, { state: 'running' }] });
     await until('the kill timers have fired', async () => (await alive(cloud)) === 0, 60_000);
   });

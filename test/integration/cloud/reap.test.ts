@@ -18,7 +18,7 @@ import { until } from '../../support/until.ts';
 
 const PATIENCE_MS = 60_000;
 const never = new AbortController().signal;
-const order = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
+const launchRequest = (runId: string, expiresWallMs: number): CloudLaunchRequest => ({
   runId,
   orderId: 'o-0',
   expiresWallMs,
@@ -53,20 +53,20 @@ function start(...args: string[]) {
   const env = { ...process.env, ...environment };
   const child = spawn(process.execPath, [entry, 'reap', ...args], { cwd: folder, env, stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
-  let said = '';
+  let output = '';
   const collect = (bytes: Buffer): void => {
-    said += bytes;
+    output += bytes;
   };
   child.stdout.on('data', collect);
   child.stderr.on('data', collect);
-  const ended = new Promise<{ code: number | null; said: string }>((done) => child.on('close', (code) => done({ code, said })));
-  return { child, ended, said: () => said };
+  const ended = new Promise<{ code: number | null; output: string }>((done) => child.on('close', (code) => done({ code, output })));
+  return { child, ended, output: () => output };
 }
 
 it('reports where it found no records, and that it scanned no provider', async () => {
   expect(await start().ended).toEqual({
     code: 0,
-    said: `no launches are recorded in ${folder}/state/quilt-swarm/launches or ${folder}/.quilt/launches; use --on CLOUD:REGION to scan a provider\n`,
+    output: `no launches are recorded in ${folder}/state/quilt-swarm/launches or ${folder}/.quilt/launches; use --on CLOUD:REGION to scan a provider\n`,
   });
 });
 
@@ -75,8 +75,8 @@ it("does not treat an account as empty if it is not the launch's account", async
   const record = { runId: 'r1', expiresWallMs: 1, places: [{ cloud: 'aws', region: LAB_REGION }], account: { AWS_PROFILE: 'load' } };
   journal.write(record);
   environment.AWS_PROFILE = 'other';
-  const { code, said } = await start().ended;
-  expect([code, said]).toEqual([
+  const { code, output } = await start().ended;
+  expect([code, output]).toEqual([
     1,
     expect.stringContaining('launched with AWS_PROFILE=load, but the current setting is AWS_PROFILE=other'),
   ]);
@@ -91,8 +91,8 @@ describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
     lab = await openEc2Harness('small');
     lab.fake.dateBy(wallNowMs);
     environment = { ...environment, AWS_ENDPOINT_URL_EC2: lab.fake.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'made-up' };
-    await lab.cloud.launch(order('rold', 1), never);
-    await lab.cloud.launch(order('rnew', 4e12), never);
+    await lab.cloud.launch(launchRequest('rold', 1), never);
+    await lab.cloud.launch(launchRequest('rnew', 4e12), never);
     // Advances the mock's time, because instances take time to terminate.
     ticker = setInterval(() => lab.fake.advance(5_000), 50);
   });
@@ -104,23 +104,23 @@ describe.skipIf(!hasAwsSdk)(title, { timeout: PATIENCE_MS }, () => {
   it('lists all tagged resources, terminates the expired ones, and the rest with --all', async () => {
     const on = ['--on', `aws:${LAB_REGION}`];
     const first = await start(...on).ended;
-    expect(first).toMatchObject({ code: 0, said: expect.stringContaining(`run rold: nothing is left in aws ${LAB_REGION}`) });
-    expect(first.said).toContain(`run rnew has 2 machines, 2 addresses, 1 group in aws ${LAB_REGION}, until 2096-10-02`);
-    expect(first.said).toContain(`(reap rnew --on aws:${LAB_REGION} terminates it now)`);
+    expect(first).toMatchObject({ code: 0, output: expect.stringContaining(`run rold: nothing is left in aws ${LAB_REGION}`) });
+    expect(first.output).toContain(`run rnew has 2 machines, 2 addresses, 1 group in aws ${LAB_REGION}, until 2096-10-02`);
+    expect(first.output).toContain(`(reap rnew --on aws:${LAB_REGION} terminates it now)`);
     expect([await lab.count(), (await lab.leftovers()).length]).toEqual([2, 5]);
-    expect(await start(...on, '--all').ended).toMatchObject({ code: 0, said: expect.stringContaining('run rnew: nothing is left') });
+    expect(await start(...on, '--all').ended).toMatchObject({ code: 0, output: expect.stringContaining('run rnew: nothing is left') });
     expect(await lab.leftovers()).toEqual([]);
     expect(await start(...on).ended).toEqual({
       code: 0,
-      said: `scanned aws ${LAB_REGION}: no resources are tagged by quilt-swarm\n`,
+      output: `scanned aws ${LAB_REGION}: no resources are tagged by quilt-swarm\n`,
     });
   });
 
   it('does not report an empty region when the provider rejected the request', async () => {
     environment.AWS_ACCESS_KEY_ID = 'unknown';
-    const { code, said } = await start('--on', `aws:${LAB_REGION}`).ended;
-    expect([code, said]).toEqual([1, expect.stringContaining('aws DescribeInstances')]);
-    expect(said).not.toMatch(/nothing|no resources|no launches/);
+    const { code, output } = await start('--on', `aws:${LAB_REGION}`).ended;
+    expect([code, output]).toEqual([1, expect.stringContaining('aws DescribeInstances')]);
+    expect(output).not.toMatch(/nothing|no resources|no launches/);
   });
 });
 
@@ -133,14 +133,14 @@ it('watches until Ctrl-C, and terminates expired runs', { timeout: PATIENCE_MS }
   });
   if (!local.ok) throw new Error(JSON.stringify(local.problems));
   const machines = { region: 'eu', machineTypes: ['c1'], address: 'ephemeral', userData: '#!/bin/sh\nsleep 100\n' } as const;
-  await local.value.launch({ ...order('rold', 1), ...machines }, never);
-  const { instances } = await local.value.launch({ ...order('rnew', 4e12), ...machines }, never);
+  await local.value.launch({ ...launchRequest('rold', 1), ...machines }, never);
+  const { instances } = await local.value.launch({ ...launchRequest('rnew', 4e12), ...machines }, never);
   const watching = start('--watch', '--every', '1s', '--on', 'local:eu', '--json');
-  await until('the old run has ended', async () => watching.said().includes('"event":"ended","run":"rold"'), PATIENCE_MS);
+  await until('the old run has ended', async () => watching.output().includes('"event":"ended","run":"rold"'), PATIENCE_MS);
   watching.child.kill('SIGINT');
-  const { code, said } = await watching.ended;
-  expect(code, said).toBe(0);
-  const events = said
+  const { code, output } = await watching.ended;
+  expect(code, output).toBe(0);
+  const events = output
     .trimEnd()
     .split('\n')
     .map((line) => JSON.parse(line) as { event: string; run?: string });

@@ -99,7 +99,7 @@ async function listen(server: Server): Promise<number> {
 
 interface Ended {
   readonly code: number | null;
-  readonly said: string;
+  readonly output: string;
 }
 
 interface Machine {
@@ -123,20 +123,20 @@ function boot(index: number, changes: { port?: number; blocks?: string; listen?:
   ];
   const child = spawn('python3', ['-I', '-B', script, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', (text) => {
-      said += text;
+      output += text;
     });
-  return { child, path, ended: new Promise((done) => child.on('close', (code) => done({ code, said }))) };
+  return { child, path, ended: new Promise((done) => child.on('close', (code) => done({ code, output }))) };
 }
 
 /** Asserts that each instance exited successfully and has the bundle. */
 async function allHaveIt(machines: readonly Machine[]): Promise<string> {
   const ended = await Promise.all(machines.map(({ ended }) => ended));
-  expect(ended.map(({ code, said }) => (code === 0 ? 'well' : said))).toEqual(machines.map(() => 'well'));
+  expect(ended.map(({ code, output }) => (code === 0 ? 'well' : output))).toEqual(machines.map(() => 'well'));
   for (const { path } of machines) expect(createHash('sha256').update(readFileSync(path)).digest('hex')).toBe(sha256);
-  return ended.map(({ said }) => said).join('');
+  return ended.map(({ output }) => output).join('');
 }
 
 const report = async (port: number, changes: Record<string, unknown>): Promise<TrackerResponse> => {
@@ -181,10 +181,10 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
 
   it('completes if the seed disappears after sending one copy', async () => {
     await startSeed(6);
-    let areAllThere = false;
+    let haveAllArrived = false;
     // Serve no block until the tracker has introduced all instances to each other.
     const front = await startFront(
-      () => areAllThere,
+      () => haveAllArrived,
       ({ given, close }) => {
         if (given.size === BLOCKS) close();
       },
@@ -194,9 +194,9 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
     const before = new Map(front.reports);
     // The response to the second-to-last report listed all other peers.
     await until('all instances know each other', () => [...front.reports].every(([id, count]) => count >= (before.get(id) ?? 0) + 2));
-    areAllThere = true;
-    const said = await allHaveIt(machines);
-    expect(said).toContain('cannot reach the tracker');
+    haveAllArrived = true;
+    const output = await allHaveIt(machines);
+    expect(output).toContain('cannot reach the tracker');
     expect(seed.counters().bytes).toBe(bytes.length);
   });
 
@@ -227,8 +227,8 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
       response.end(Buffer.alloc(1024 * 1024, 7));
     });
     await report(seed.port, { host: '127.0.0.1', port: await listen(liar), have: ALL });
-    const said = await allHaveIt([boot(0), boot(1), boot(2)]);
-    expect(said).toMatch(/127\.0\.0\.1:\d+ sent a corrupt block \d+ and is banned/);
+    const output = await allHaveIt([boot(0), boot(1), boot(2)]);
+    expect(output).toMatch(/127\.0\.0\.1:\d+ sent a corrupt block \d+ and is banned/);
     // Each instance makes at most two concurrent requests to a peer before banning it.
     expect(lies).toBeLessThanOrEqual(6);
   });
@@ -313,7 +313,7 @@ describe.skipIf(python.isMissing)(python.title('a download that cannot succeed')
     ['the listen address is invalid', async () => ({ listen: 'nowhere' }), 'ValueError'],
   ])('fails and leaves no file: %s', async (_what, changes, words) => {
     await startSeed(1);
-    expect(await boot(0, await changes()).ended).toMatchObject({ code: 1, said: expect.stringContaining(words) });
+    expect(await boot(0, await changes()).ended).toMatchObject({ code: 1, output: expect.stringContaining(words) });
     expect(readdirSync(folder)).toEqual(['program.tar.gz']);
   });
 

@@ -13,7 +13,7 @@ const need = needs('chromium');
 
 let kit: SwarmHarness;
 let browser: Browser;
-const complaints: string[] = [];
+const pageErrors: string[] = [];
 
 async function console_(port = '0'): Promise<{ ran: StartedCommand; links: readonly string[] }> {
   const ran = kit.start('console', '--listen', port, '--share');
@@ -26,9 +26,9 @@ async function visitor(link = ''): Promise<{ page: Page; context: BrowserContext
   const context = await browser.newContext({ viewport: { width: 1280, height: 1600 }, reducedMotion: 'reduce' });
   const page = await context.newPage();
   page.on('console', (message) => {
-    if (message.type() === 'error' && /policy|refused to/i.test(message.text())) complaints.push(message.text());
+    if (message.type() === 'error' && /policy|refused to/i.test(message.text())) pageErrors.push(message.text());
   });
-  page.on('pageerror', (error) => complaints.push(error.message));
+  page.on('pageerror', (error) => pageErrors.push(error.message));
   await page.goto(link);
   page.setDefaultTimeout(PATIENCE_MS);
   return { page, context };
@@ -68,7 +68,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
   afterAll(async () => {
     await browser?.close();
     await kit.close();
-    expect(complaints).toEqual([]);
+    expect(pageErrors).toEqual([]);
   });
 
   it('goes from an invalid scenario to the report by keyboard, and shows the run again after a reload', {

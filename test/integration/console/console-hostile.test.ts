@@ -34,14 +34,14 @@ const inspect = (page: Page): Promise<Inspection> =>
   page.evaluate(`(() => {
     const bad = new RegExp(${JSON.stringify(BAD)}, 'u');
     const root = document.querySelector('#app');
-    const told = [...root.querySelectorAll('*')].flatMap((element) =>
+    const attributes = [...root.querySelectorAll('*')].flatMap((element) =>
       ['aria-label', 'title', 'aria-description', 'alt'].flatMap((name) => element.getAttribute(name) ?? []));
     const texts = [];
     for (const walker = document.createTreeWalker(root, NodeFilter.SHOW_TEXT); walker.nextNode(); ) texts.push(walker.currentNode.data);
     return {
-      bad: [...told, ...texts, document.title].filter((text) => bad.test(text)).map((text) => text.slice(0, 80)),
+      bad: [...attributes, ...texts, document.title].filter((text) => bad.test(text)).map((text) => text.slice(0, 80)),
       made: root.querySelectorAll('img, script, iframe, b').length,
-      textLength: root.textContent.length + told.join('').length,
+      textLength: root.textContent.length + attributes.join('').length,
       overflow: document.documentElement.scrollWidth - document.documentElement.clientWidth,
       height: document.documentElement.scrollHeight,
     };

@@ -14,14 +14,14 @@ const need = needs('chromium', 'curl');
 
 let kit: SwarmHarness;
 let browser: Browser;
-const complaints: string[] = [];
+const pageErrors: string[] = [];
 
 async function visit(link: string): Promise<Page> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 1200 }, reducedMotion: 'reduce' });
   page.on('console', (message) => {
-    if (message.type() === 'error' && /policy|refused to/i.test(message.text())) complaints.push(message.text());
+    if (message.type() === 'error' && /policy|refused to/i.test(message.text())) pageErrors.push(message.text());
   });
-  page.on('pageerror', (error) => complaints.push(error.message));
+  page.on('pageerror', (error) => pageErrors.push(error.message));
   page.setDefaultTimeout(PATIENCE_MS);
   await page.goto(link);
   return page;
@@ -36,7 +36,7 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
   afterAll(async () => {
     await browser?.close();
     await kit.close();
-    expect(complaints).toEqual([]);
+    expect(pageErrors).toEqual([]);
   });
 
   it.skipIf(long.isMissing)(

@@ -100,10 +100,10 @@ describe('before a launch', () => {
   it('plans like the command: load by instance and cost by provider', async () => {
     const on = ['aws:us-east-1:c7i.large=2', 'gce:us-central1:e2-standard-2=1', 'local:eu:c1=1'];
     const view = await plan(machines(on));
-    const words = on.flatMap((word) => ['--on', word]);
-    expect(view.command).toBe(`quilt-swarm plan mine.yaml ${words.join(' ')}`);
-    expect(view.start).toBe(`quilt-swarm launch mine.yaml ${words.join(' ')}`);
-    const printedPlan = JSON.parse((await kit.run('plan', 'mine.yaml', ...words, '--json')).out());
+    const args = on.flatMap((word) => ['--on', word]);
+    expect(view.command).toBe(`quilt-swarm plan mine.yaml ${args.join(' ')}`);
+    expect(view.start).toBe(`quilt-swarm launch mine.yaml ${args.join(' ')}`);
+    const printedPlan = JSON.parse((await kit.run('plan', 'mine.yaml', ...args, '--json')).out());
     const cost = view.machines?.cost;
     expect(cost).toMatchObject({ totalUsd: printedPlan.cost.totalUsd, missing: printedPlan.cost.missing });
     expect(cost?.totalUsd).toBeGreaterThan(0);
@@ -121,9 +121,9 @@ describe('before a launch', () => {
   });
 
   it('selects the same cheapest mix as the command', async () => {
-    const places = ['aws:us-east-1', 'gce:us-central1'];
-    const view = await plan(machines([], { mix: places }));
-    const printedPlan = (await kit.run('plan', 'mine.yaml', ...places.flatMap((place) => ['--mix', place]))).out();
+    const locations = ['aws:us-east-1', 'gce:us-central1'];
+    const view = await plan(machines([], { mix: locations }));
+    const printedPlan = (await kit.run('plan', 'mine.yaml', ...locations.flatMap((place) => ['--mix', place]))).out();
     expect(view.machines?.on.length).toBeGreaterThan(0);
     expect(printedPlan).toContain(`instances   ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
     expect(view.start).toBe('quilt-swarm launch mine.yaml --mix aws:us-east-1 --mix gce:us-central1');

@@ -12,8 +12,8 @@ import { closeConsoles, createConsoleHarness } from '../../support/console/conso
 import { needs } from '../../support/prerequisites.ts';
 
 const sipp = needs('sipp');
-const place = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-new-')));
-const folder = join(place, 'mine');
+const tempFolder = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-new-')));
+const folder = join(tempFolder, 'mine');
 const lab = await (async () => {
   mkdirSync(folder);
   return createConsoleHarness('operator', createCatapult(folder));
@@ -23,7 +23,7 @@ beforeEach(() => {
 });
 afterAll(async () => {
   await closeConsoles();
-  rmSync(place, { recursive: true, force: true });
+  rmSync(tempFolder, { recursive: true, force: true });
 });
 
 const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
@@ -64,13 +64,13 @@ describe('a scenario for an address', () => {
 
   it('rejects a name that is taken or outside the folder', async () => {
     writeFileSync(join(folder, 'a.yaml'), 'theirs');
-    symlinkSync(join(place, 'far.yaml'), join(folder, 'link.yaml'));
+    symlinkSync(join(tempFolder, 'far.yaml'), join(folder, 'link.yaml'));
     const address = 'http://127.0.0.1/';
     expect(await make(address)).toMatchObject({ status: 409, body: { code: 'QUILT_CONSOLE_TAKEN', key: 'body.path' } });
     expect(await make(address, 'link.yaml')).toMatchObject({ status: 409 });
     for (const path of ['../far.yaml', 'no-folder/a.yaml', 'a.txt', '-a.yaml'])
       expect(await make(address, path), path).toMatchObject({ status: 400, body: { key: 'body.path' } });
-    expect([read('a.yaml'), readdirSync(place)]).toEqual(['theirs', ['mine']]);
+    expect([read('a.yaml'), readdirSync(tempFolder)]).toEqual(['theirs', ['mine']]);
   });
 });
 
@@ -99,7 +99,7 @@ describe('an uploaded file', () => {
     ['a\n$(b).yaml', 'a-b-.yaml'],
   ])('gets a safe name: %j', async (name, kept) => {
     expect((await take(name, scenario)).body.files).toEqual([kept]);
-    expect([readdirSync(folder), readdirSync(place)]).toEqual([[kept], ['mine']]);
+    expect([readdirSync(folder), readdirSync(tempFolder)]).toEqual([[kept], ['mine']]);
   });
 
   it('of an unknown format, or binary, is rejected with a reason', async () => {

@@ -143,7 +143,7 @@ describe('scripts', () => {
     const kept = readFileSync(join(kit.folder, '.quilt', 'console-sessions.json'), 'utf8');
     expect(kept).not.toMatch(new RegExp(Object.values(tokens).join('|')));
     expect(kept).toContain(createHash('sha256').update(tokens.reader).digest('hex'));
-    const heard = await new Promise<LiveMessage>((done, failed) => {
+    const received = await new Promise<LiveMessage>((done, failed) => {
       const headers = { authorization: `Bearer ${tokens.reader}` };
       const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers });
       socket.on('error', failed);
@@ -152,8 +152,8 @@ describe('scripts', () => {
         socket.close();
       });
     });
-    expect(heard.type).toBe('away');
-    expect(await json('/api/v1/run', { token: tokens.reader })).toEqual({ isRunning: false, run: null, complaint: null });
+    expect(received.type).toBe('away');
+    expect(await json('/api/v1/run', { token: tokens.reader })).toEqual({ isRunning: false, run: null, complaint: null }); // released wording
   });
 
   it('can read the scenarios of the folder, but no other files', async () => {
@@ -233,10 +233,10 @@ describe('a run', () => {
     expect(await json('/api/v1/report.html')).toMatchObject({ code: 'QUILT_NO_SUMMARY' });
     expect(await json('/api/v1/run')).toMatchObject({ isRunning: true, run: { verdict: 'running', exitCode: null } });
 
-    const far = state?.nodes.find(({ name }) => name === 'node-2')?.node ?? '';
-    const log = await json<LogTail>(`/api/v1/nodes/${far}/log`);
-    expect(log.node).toBe(far);
-    expect(JSON.parse(log.lines[0] ?? '')).toMatchObject({ level: 'info', node: far.slice(-6), msg: expect.any(String) });
+    const remoteNode = state?.nodes.find(({ name }) => name === 'node-2')?.node ?? '';
+    const log = await json<LogTail>(`/api/v1/nodes/${remoteNode}/log`);
+    expect(log.node).toBe(remoteNode);
+    expect(JSON.parse(log.lines[0] ?? '')).toMatchObject({ level: 'info', node: remoteNode.slice(-6), msg: expect.any(String) });
     expect(await (await ask('/api/v1/nodes/nobody/log', { cookie: reader })).json()).toMatchObject({ code: 'QUILT_NODE_AWAY' });
     const printed = await kit.run('logs', 'node-2');
     expect([printed.code, printed.out().split('\n').slice(0, log.lines.length)]).toEqual([0, log.lines]);
@@ -265,7 +265,7 @@ describe('a run', () => {
     expect((await ask('/api/v1/runs/no-such-run/report.html', { cookie: reader })).status).toBe(404);
     expect(await json('/api/v1/report')).toMatchObject({ text: expect.stringContaining('mine') });
     await until('the process has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
-    expect(await json('/api/v1/run')).toEqual({ isRunning: false, run: row, complaint: null });
+    expect(await json('/api/v1/run')).toEqual({ isRunning: false, run: row, complaint: null }); // released wording
     const stored = await json<{ timeline: TimelineReport; heat: object[] }>(`/api/v1/runs/${row?.id}/timeline`);
     expect(stored.timeline.atMs.length).toBeGreaterThanOrEqual(whole.timeline.atMs.length);
     expect(stored.heat.length).toBeGreaterThan(0);
@@ -287,10 +287,10 @@ describe('a run', () => {
     // On a busy machine, the run may have formed before the first poll.
     const isOther = (message: LiveMessage): boolean => message.type === 'state' || (message.type === 'away' && message.isForming);
     await until('the new run forms', () => messages.some(isOther), PATIENCE_MS);
-    const told = () => messages.flatMap((message) => (message.type === 'started' ? [message.started] : []));
-    await until('the new run is reported', () => told().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', PATIENCE_MS);
-    expect(told().at(-1)).toMatchObject({ isRunning: true });
-    expect(told().filter(({ hasFailed }) => hasFailed)).toEqual([]);
+    const reported = () => messages.flatMap((message) => (message.type === 'started' ? [message.started] : []));
+    await until('the new run is reported', () => reported().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', PATIENCE_MS);
+    expect(reported().at(-1)).toMatchObject({ isRunning: true });
+    expect(reported().filter(({ hasFailed }) => hasFailed)).toEqual([]);
     expect(await json('/api/v1/run'), 'scripts still get the run that the console started').toEqual(before);
     other.child.kill('SIGINT');
     await other.ended;
@@ -342,10 +342,10 @@ describe('a restarted console', () => {
       const again = kit.start('console', '--listen', '0', ...flags);
       await until('the link is printed', () => again.out().includes('\n'), PATIENCE_MS);
       origin = new URL(again.out().split('\n')[0] ?? '').origin;
-      const told = [await ask('/api/v1/session', { token: tokens.operator }), await ask('/api/v1/session', { cookie: operator })];
+      const reported = [await ask('/api/v1/session', { token: tokens.operator }), await ask('/api/v1/session', { cookie: operator })];
       again.child.kill('SIGINT');
       await again.ended;
-      return told.map(({ status }) => status);
+      return reported.map(({ status }) => status);
     };
     expect(await statusAfter()).toEqual([200, 200]);
     expect(await statusAfter('--forget')).toEqual([401, 401]);

@@ -17,15 +17,15 @@ import { needFor } from '../../support/prerequisites.ts';
 function watching(written: object) {
   const file = parseScoutFile(JSON.stringify(written), 'scout.yaml');
   if (!file.ok) throw new Error(JSON.stringify(file.problems));
-  const said: string[] = [];
-  const meters = openHostMeters({ file: file.value, labels: {}, reportError: (sentence) => said.push(sentence) });
+  const warnings: string[] = [];
+  const meters = openHostMeters({ file: file.value, labels: {}, reportError: (sentence) => warnings.push(sentence) });
   onTestFinished(meters.close);
   const look = async () => {
     const series = meters.take(1000);
     await meters.settled();
     return metricValuesOf(series);
   };
-  return { said, look, lookTwice: () => look().then(look) };
+  return { warnings, look, lookTwice: () => look().then(look) };
 }
 
 function watchingLog() {
@@ -46,7 +46,7 @@ it('counts each new log line once, across partial lines, renaming and truncation
   renameSync(file, `${file}.1`);
   writeFileSync(file, 'ERROR three\n');
   expect(await lines()).toBe(2);
-  appendFileSync(`${file}.1`, 'ERROR of a service that was not told yet\n');
+  appendFileSync(`${file}.1`, 'ERROR of a service that has not reopened its log\n');
   expect(await lines()).toBe(1);
   writeFileSync(file, 'ERROR in a file that was emptied, and is longer than before\n');
   expect(await lines()).toBe(1);
@@ -55,9 +55,9 @@ it('counts each new log line once, across partial lines, renaming and truncation
 });
 
 it('has no count for a missing log, and reports the bytes that it skipped in a flood', async () => {
-  const { file, lines, lookTwice, said } = watchingLog();
+  const { file, lines, lookTwice, warnings } = watchingLog();
   expect(await lines()).toBeUndefined();
-  expect(said).toContain(`log errors: ${file} does not exist`);
+  expect(warnings).toContain(`log errors: ${file} does not exist`);
   writeFileSync(file, `${'ERROR'.padEnd(1023)}\n`.repeat(READ_BYTES_MAX / 1024 + 2));
   expect(await lookTwice()).toMatchObject({ 'host_log_lines{log:errors}': READ_BYTES_MAX / 1024, 'host_log_skipped{log:errors}': 2048 });
 });
@@ -68,12 +68,12 @@ it('follows an exporter through an outage and a restart', async () => {
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`;
-  const { lookTwice, said } = watching({ watch: { exporters: { mixer: { url, series: { calls: 'calls', joins: 'joins_total' } } } } });
+  const { lookTwice, warnings } = watching({ watch: { exporters: { mixer: { url, series: { calls: 'calls', joins: 'joins_total' } } } } });
   const exported = async () => Object.entries(await lookTwice()).flatMap(([name, value]) => (name.includes('exporter') ? value : []));
   expect(await exported()).toEqual([1, 5, 0]);
   page = null;
   expect(await exported()).toEqual([0]);
-  expect(said).toContain('exporter mixer: returned status 503');
+  expect(warnings).toContain('exporter mixer: returned status 503');
   page = 'calls 7\njoins_total 4\n';
   expect(await exported()).toEqual([1, 7, 4]);
 });
@@ -90,9 +90,9 @@ it.skipIf(linux.isMissing)(linux.title('detects that a process ends and restarts
     return child;
   };
   const first = await start();
-  const figures = await look();
-  expect(figures).toMatchObject({ 'process_threads{process:echo}': 1, 'process_restarts{process:echo}': 0 });
-  expect(figures['process_descriptors{process:echo}']).toBeGreaterThanOrEqual(3);
+  const values = await look();
+  expect(values).toMatchObject({ 'process_threads{process:echo}': 1, 'process_restarts{process:echo}': 0 });
+  expect(values['process_descriptors{process:echo}']).toBeGreaterThanOrEqual(3);
   first.kill();
   await once(first, 'exit');
   expect(await look()).toMatchObject({ 'process_count{process:echo}': 0 });

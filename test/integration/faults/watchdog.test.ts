@@ -37,7 +37,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   let journal: FaultJournal;
   let child: ChildProcess;
   let mixer: FoundProcess;
-  let hands: FaultExecutor;
+  let executor: FaultExecutor;
   const at = (name: string): string => join(folder, name);
   const sh = (script: string): string[] => ['sh', '-c', `cd "$0"; ${script}`, folder];
   const faults = () => journal.records().filter(({ kind }) => kind === 'fault');
@@ -79,29 +79,29 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     child = spawn('sleep', ['200']);
     mixer = processOf(child.pid!);
     writeFileSync(at('pid'), String(mixer.pid));
-    hands = open();
+    executor = open();
     await until('the process runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
   });
   afterEach(async () => {
-    await hands.close();
+    await executor.close();
     for (const each of [mixer, ...findProcesses({ pidFile: at('pid') })]) trySignal(each, 'SIGKILL');
   });
   afterAll(() => rmSync(root, { recursive: true }));
 
   it('is journaled with its undo before it is applied, and ends after its duration', async () => {
-    expect(await inject(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
+    expect(await inject(executor, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
     expect(JSON.parse(readTextOrEmpty(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
-    await hands.close();
+    await executor.close();
     expect(readdirSync(journal.folder)).toEqual([]);
   });
 
   it.each<[string, () => unknown, string]>([
-    ['the lease expires', () => hands.renew(monotonicNowMs() + 20), 'lease'],
+    ['the lease expires', () => executor.renew(monotonicNowMs() + 20), 'lease'],
     ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
-    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout is shutting down'],
+    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && executor.close(), 'scout is shutting down'],
     ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
   ])('is healed when %s', async (_, happen, why) => {
-    const { first, last } = inject(hands, PAUSE);
+    const { first, last } = inject(executor, PAUSE);
     expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
     await until('the process is paused', () => isStopped(mixer));
     const watchdog = faults()[0]!.owner!;
@@ -113,11 +113,11 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
 
   it("is healed when the scout's pipe closes, as on kill -9", async () => {
     journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
-    const leash = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
-    leash.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
-    leash.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
+    const watchdogProcess = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
+    watchdogProcess.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
+    watchdogProcess.send({ turn: { changes: [removal('made')], atMs: 0, forMs: LONG_MS, isLast: true } });
     const seen: boolean[] = [];
-    for await (const { is } of leash.messages) if (is === 'made' && seen.push(existsSync(at('made')))) break;
+    for await (const { is } of watchdogProcess.messages) if (is === 'made' && seen.push(existsSync(at('made')))) break;
     expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
   });
 
@@ -129,7 +129,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
 
   it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is still being applied, when the watchdog gets %s', async (signal) => {
-    const { last } = inject(hands, faultOf('command', 'slow'));
+    const { last } = inject(executor, faultOf('command', 'slow'));
     await until('the fault is being applied', () => readTextOrEmpty(at('maker')) !== '');
     signalWatchdog(signal);
     expect((await last).is).toBe('refused');
@@ -137,21 +137,21 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
 
   it('is not undone if it has not started', async () => {
-    const { last } = inject(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
+    const { last } = inject(executor, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
     await until('the fault is journaled', () => faults().length > 0);
     signalWatchdog('SIGKILL');
     expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
   });
 
   it('is rolled back when it fails halfway, and is not started without a working undo', async () => {
-    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
+    expect(await inject(executor, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
     expect(existsSync(at('half'))).toBe(false);
-    expect(await hands.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${at('none')} was not found`);
+    expect(await executor.preflight(faultOf('command', 'misspelt'), PEER_CONTEXT)).toContain(`program ${at('none')} was not found`);
   });
 
   it('reports working recovery commands when stuck, and stays in the journal until it is undone', async () => {
-    const stuck = await inject(hands, faultOf('command', 'stubborn', 1)).last;
-    await hands.close();
+    const stuck = await inject(executor, faultOf('command', 'stubborn', 1)).last;
+    await executor.close();
     expect(await open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' })).toContain('quilt-swarm heal');
     writeFileSync(at('key'), '');
     execSync(stuck.is === 'stuck' ? stuck.commands.join('\n') : 'false');
@@ -162,32 +162,32 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
 
   it('has exclusive use of its resource, and its run has exclusive use of the host until the scout exits', async () => {
     const second = () => open().preflight(PAUSE, { ...PEER_CONTEXT, runId: 'second' });
-    const copy = inject(hands, faultOf('command', 'copy'));
+    const copy = inject(executor, faultOf('command', 'copy'));
     await copy.first;
-    expect(await inject(hands, faultOf('command', 'copy')).last).toEqual({
+    expect(await inject(executor, faultOf('command', 'copy')).last).toEqual({
       is: 'refused',
       why: expect.stringContaining('is already changing the command copy'),
     });
-    const pause = inject(hands, PAUSE);
+    const pause = inject(executor, PAUSE);
     await pause.first;
-    expect(await inject(hands, faultOf('command', 'half')).last).toEqual({
+    expect(await inject(executor, faultOf('command', 'half')).last).toEqual({
       is: 'refused',
       why: expect.stringContaining('allow.maxConcurrent'),
     });
     await Promise.all([copy.heal(), pause.heal()]);
     expect(await second()).toContain('run first is injecting faults on this host');
-    await hands.close();
+    await executor.close();
     expect(await second()).toBeNull();
   });
 
   it('may follow another fault on the same resource without a gap', async () => {
     const atMs = monotonicNowMs();
-    const plays = [atMs, atMs + 200].map((each) => inject(hands, faultOf('pause', 'mixer', 200), each).last);
-    expect(await Promise.all(plays)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
+    const injections = [atMs, atMs + 200].map((each) => inject(executor, faultOf('pause', 'mixer', 200), each).last);
+    expect(await Promise.all(injections)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
   });
 
   it('repeats in cycles, and finds the current processes for each', async () => {
-    expect(await inject(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
+    expect(await inject(executor, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
       is: 'healed',
     });
     expect([readTextOrEmpty(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
@@ -225,6 +225,6 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });
     chmodSync(journal.folder, 0o777);
     expect(await healHost(journal.folder)).toMatchObject({ problems: [{ code: 'QUILT_JOURNAL' }] });
-    expect(await inject(hands, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
+    expect(await inject(executor, PAUSE).last).toEqual({ is: 'refused', why: expect.stringContaining('only this user') });
   });
 });

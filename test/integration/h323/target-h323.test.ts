@@ -11,9 +11,9 @@ import { dtmfPackets, rtp } from '../../support/sip/target-sip-messages.ts';
 import { until } from '../../support/until.ts';
 
 async function openMediaSocket(): Promise<MediaSocket> {
-  const ear = await mediaSocket();
-  onTestFinished(() => void ear.socket.close());
-  return ear;
+  const rtpSocket = await mediaSocket();
+  onTestFinished(() => void rtpSocket.socket.close());
+  return rtpSocket;
 }
 
 async function start(options: Partial<TargetOptions> = {}) {
@@ -28,18 +28,18 @@ async function start(options: Partial<TargetOptions> = {}) {
     string
   >;
   const sharedSocket = await openMediaSocket();
-  const ring = (to = meeting.id, ear = sharedSocket, video?: string) =>
-    dial(terminal, to, { host: HOST, port: target.h323Port! }, mediaAt(ear.port, 'PCMU', video));
+  const ring = (to = meeting.id, rtpSocket = sharedSocket, video?: string) =>
+    dial(terminal, to, { host: HOST, port: target.h323Port! }, mediaAt(rtpSocket.port, 'PCMU', video));
 
   /** Joins the meeting, and resolves once the bridge also considers the channels open. */
-  async function enter(ear = sharedSocket, video?: string) {
-    const watched = ring(meeting.id, ear, video);
+  async function enter(rtpSocket = sharedSocket, video?: string) {
+    const watched = ring(meeting.id, rtpSocket, video);
     const [audio] = await Promise.all([watched.channel('audio', 'send'), watched.channel('audio', 'receive')]);
     watched.call.roundTrip();
     await watched.response('round-trip');
     const send = ({ rtp: to, payloadType }: LogicalChannel, bytes = rtp({ sequence: 1, payloadType })) =>
-      ear.socket.send(bytes, to.port, HOST);
-    return { ...watched, ear, audio, send };
+      rtpSocket.socket.send(bytes, to.port, HOST);
+    return { ...watched, rtpSocket, audio, send };
   }
   return { target, api, meeting, ring, enter };
 }
@@ -47,13 +47,13 @@ async function start(options: Partial<TargetOptions> = {}) {
 test("H.323 and SIP callers join one meeting and receive each other's media", async () => {
   const { target, meeting, enter } = await start({ sipMedia: 'forward' });
   expect(meeting.h323Uri).toBe(`h323:${meeting.id}@${HOST}:${target.h323Port}`);
-  const [room, phone, ear] = await Promise.all([enter(), udpClient(target.sipPort!), openMediaSocket()]);
+  const [room, phone, rtpSocket] = await Promise.all([enter(), udpClient(target.sipPort!), openMediaSocket()]);
   onTestFinished(() => phone.close());
-  const { mediaPort, toTag } = await establishSipCall(phone, meeting.sipUri, 'c1', ear.port);
+  const { mediaPort, toTag } = await establishSipCall(phone, meeting.sipUri, 'c1', rtpSocket.port);
   room.send(room.audio);
-  ear.socket.send(rtp({ sequence: 2 }), mediaPort, HOST);
-  await until('both have received media', () => ear.received.length + room.ear.received.length === 2);
-  expect([ear.received, room.ear.received]).toEqual([[rtp({ sequence: 1 })], [rtp({ sequence: 2 })]]);
+  rtpSocket.socket.send(rtp({ sequence: 2 }), mediaPort, HOST);
+  await until('both have received media', () => rtpSocket.received.length + room.rtpSocket.received.length === 2);
+  expect([rtpSocket.received, room.rtpSocket.received]).toEqual([[rtp({ sequence: 1 })], [rtp({ sequence: 2 })]]);
   room.call.hangUp();
   phone.request('BYE', { uri: meeting.sipUri, callId: 'c1', toTag, cseq: 2 });
   await until('both have left', () => target.stats().participants.active === 0);
@@ -112,9 +112,9 @@ test('forwards content to the others, including late joiners, and a new presente
   const late = await enter(await openMediaSocket(), 'H264');
   await until('the others receive content', () => {
     first.send(slides);
-    return second.ear.received.length > 0 && late.ear.received.length > 0;
+    return second.rtpSocket.received.length > 0 && late.rtpSocket.received.length > 0;
   });
-  expect(first.ear.received).toEqual([]);
+  expect(first.rtpSocket.received).toEqual([]);
   second.call.setContent(true);
   await first.channel('content', 'receive');
   expect(first.channelNow('content', 'send')).toBeUndefined();
@@ -126,9 +126,9 @@ test('forwards content to the others, including late joiners, and a new presente
 test('calls from one port reuse ports that other calls hold but do not use, until none is left', async () => {
   const { target, ring, enter } = await start({ sipPortsMax: 5 });
   for (let count = 1; count <= 5; count += 1) {
-    const { send, audio, ear } = await enter();
+    const { send, audio, rtpSocket } = await enter();
     send(audio);
-    await until('it is echoed', () => ear.received.length === count);
+    await until('it is echoed', () => rtpSocket.received.length === count);
   }
   await ring().event('ended');
   expect(target.stats().h323.calls).toMatchObject({ active: 5, ended: { 'no-port': 1 } });

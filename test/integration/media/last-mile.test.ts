@@ -28,29 +28,29 @@ async function start(groupsAt: (target: Target) => Record<string, object>) {
   for (const shard of lab.shards) lab.load(shard);
   const names = Object.keys(groups);
   await until('all endpoints have joined', () => trendOf(lab.metric('ep_join_duration')).count === 2 * names.length);
-  const trouble = (what: ClientFault['what']): void =>
+  const injectFault = (what: ClientFault['what']): void =>
     lab.host.handle({
       type: 'trouble',
       trouble: { id: 'a', groups: names, share: 1, what, seed: 1, atMs: lab.nowMs(), untilMs: lab.nowMs() + 60_000 },
     });
-  return { lab, target, trouble };
+  return { lab, target, injectFault };
 }
 
 it('applies a group delay under its tag, and applies a fault to established calls', async () => {
   const impairment = { name: 'far', delay: '100ms' };
-  const { lab, trouble } = await start((target) => ({
+  const { lab, injectFault } = await start((target) => ({
     phones: { type: 'sip', behavior: phone(target), impairment },
     watchers: { type: 'webrtc', behavior: watcher(target), impairment },
   }));
   for (const group of ['phones', 'watchers'])
     expect(trendOf(lab.metric('ep_join_duration', { group, network: 'far' })).min).toBeGreaterThan(199);
-  trouble(impairmentOf({ down: { duplicate: 1 } }));
+  injectFault(impairmentOf({ down: { duplicate: 1 } }));
   await until('packets are duplicated', () => counterOf(lab.metric('sip_rtp_duplicates', { network: 'far' })) > 0);
   expect(lab.errors().filter(({ side }) => side === 'generator')).toEqual([]);
 });
 
 it('cuts the connections of every connection-oriented type, and all reconnect', async () => {
-  const { lab, trouble } = await start((target) => {
+  const { lab, injectFault } = await start((target) => {
     const socket = { url: `${target.wsUrl}/`, reconnect: again };
     return {
       udp: { type: 'sip', behavior: phone(target) },
@@ -61,7 +61,7 @@ it('cuts the connections of every connection-oriented type, and all reconnect', 
       http: { type: 'http', behavior: { requests: [{ url: `${target.url}/` }], think: '100ms' } },
     };
   });
-  trouble('cut');
+  injectFault('cut');
   const countOf = (metric: string, group: string): number => trendOf(lab.metric(metric, { group })).count;
   for (const group of ['udp', 'tcp', 'webrtc', 'websocket'])
     await until(`${group} has reconnected`, () => countOf(SESSION_ROW.reconnect, group) >= 2);

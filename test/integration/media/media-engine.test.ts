@@ -50,7 +50,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     const { engine, stream, network } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
-    const told = [0, 1, 2].map((index) => {
+    const reported = [0, 1, 2].map((index) => {
       const remote = (port: number, ssrc: number) => ({ host: HOST, port, rtcpPort: null, ssrc });
       return [
         stream(a, b.rtp, { ssrc: 100 + index, remote: remote(b.rtp.port, 200 + index) }),
@@ -59,7 +59,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     });
     const echo = await network.open({ host: HOST, port: 0, onPacket: (bytes, from) => echo.send(bytes, from) });
     const echoed = [0, 1, 2].map(() => stream(a, echo.local));
-    const all = [...told.flat(), ...echoed];
+    const all = [...reported.flat(), ...echoed];
     await until('all have received', () => all.every((each) => each.totals().packetsReceived >= 10));
     for (const each of all) expect(each.totals()).toMatchObject({ lost: 0, duplicates: 0 });
     await until('echoed reports yield a round-trip time', () => echoed.every((each) => each.totals().roundTripMs !== null));
@@ -124,17 +124,17 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     const { engine, stream } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
-    const heard: string[] = [];
+    const received: string[] = [];
     const one = stream(a, b.rtp, { dtmfPayloadType: 101 });
     const two = stream(b, a.rtp, {
       dtmfPayloadType: 101,
-      onDtmf: (digit, durationMs) => heard.push(`${digit} ${Math.round(durationMs)}`),
+      onDtmf: (digit, durationMs) => received.push(`${digit} ${Math.round(durationMs)}`),
     });
     await until('audio flows', () => two.totals().packetsReceived > 3);
     const endMs = one.sendDtmf('42#', { durationMs: 60, gapMs: 40 });
     expect(one.sendDtmf('1', { durationMs: 60, gapMs: 40 })).toBeCloseTo(endMs + 100, 5);
-    await until('all digits are detected', () => heard.length === 4);
-    expect(heard).toEqual(['4 60', '2 60', '# 60', '1 60']);
+    await until('all digits are detected', () => received.length === 4);
+    expect(received).toEqual(['4 60', '2 60', '# 60', '1 60']);
     await until('audio flows again', () => monotonicNowMs() > endMs + 300);
     expect(two.totals()).toMatchObject({ lost: 0, duplicates: 0 });
     expect(two.totals().jitterMs).toBeLessThan(20);
@@ -183,8 +183,8 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     expect(series.values.gapMs.filter((ms) => ms >= 1000)).toEqual([]);
     one.close();
     two.close();
-    const told = series.values.gapMs.filter((ms) => ms >= 1000);
-    expect(told).toHaveLength(1);
+    const reported = series.values.gapMs.filter((ms) => ms >= 1000);
+    expect(reported).toHaveLength(1);
   });
 
   it('counts unknown senders and malformed packets by kind, and keeps measuring', async () => {
@@ -192,7 +192,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     const b = await engine.openPort({ host: HOST, isMuxed: true });
     const peer = await network.open({ host: HOST, port: 0, onPacket() {} });
     stream(b, peer.local, { script: null });
-    const stranger = await network.open({ host: HOST, port: 0, onPacket() {} });
+    const unknownSender = await network.open({ host: HOST, port: 0, onPacket() {} });
     const rtp = (sequence: number, ssrc: number, payloadType = 0, first = 0x80): Buffer => {
       const packet = Buffer.alloc(172);
       packet.set([first, payloadType, sequence >> 8, sequence]);
@@ -205,7 +205,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     sendAll(rtp(1, 7), rtp(2, 7), rtp(2, 7), rtp(4, 7), rtp(3, 7), rtp(5, 7, 9), rtp(6, 7, 0, 0x40), rtp(7, 7).subarray(0, 11));
     sendAll(rtp(8, 7, 0, 0x9f).subarray(0, 20), rtp(9, 7, 0, 0xa0), rtp(20_000, 7), rtp(20_001, 7), rtp(1, 8));
     sendAll(Buffer.from([0x80, 200, 0, 9, 1, 2, 3, 4]), Buffer.alloc(3_000));
-    stranger.send(rtp(1, 7), b.rtp);
+    unknownSender.send(rtp(1, 7), b.rtp);
     const expected = new Map(
       Object.entries({
         'payload-type': 1,
@@ -225,7 +225,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     });
     expect(new Map([...series.rejections].sort())).toEqual(new Map([...expected].sort()));
     expect(series.sums).toMatchObject({ duplicates: 1, reordered: 1, packetsReceived: 6 });
-    expect(b.describeUnknownSender()).toBe(`RTP arrived from ${HOST}:${stranger.local.port}, which was not signaled`);
+    expect(b.describeUnknownSender()).toBe(`RTP arrived from ${HOST}:${unknownSender.local.port}, which was not signaled`);
   });
 
   it('stays with one source while it is active, and switches to another when it goes silent', async () => {
@@ -240,11 +240,11 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     engine.flush();
     expect(series.rejections.get('ssrc')).toBeGreaterThan(10);
     expect(series.rejections.has('ssrc-change')).toBe(false);
-    const heard = receiver.totals().packetsReceived;
+    const received = receiver.totals().packetsReceived;
     first.setSending(false);
     await until('the second source is received', () => {
       engine.flush();
-      return series.rejections.get('ssrc-change') === 1 && receiver.totals().packetsReceived > heard + 3;
+      return series.rejections.get('ssrc-change') === 1 && receiver.totals().packetsReceived > received + 3;
     });
     expect(receiver.totals()).toMatchObject({ lost: 0, duplicates: 0 });
   });

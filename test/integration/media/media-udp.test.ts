@@ -11,7 +11,7 @@ import { until } from '../../support/until.ts';
 
 const kinds = linuxCalls() === null ? (['dgram'] as const) : (['mmsg', 'dgram'] as const);
 
-interface Heard {
+interface ReceivedPacket {
   readonly text: string;
   readonly from: NetAddress;
   readonly atMs: number;
@@ -23,49 +23,49 @@ describe.each(kinds)('UDP network %s', (kind) => {
     network = createUdpNetwork({ nowMs: monotonicNowMs, kind });
     return network;
   };
-  const hear = async (host: string) => {
-    const heard: Heard[] = [];
+  const listen = async (host: string) => {
+    const received: ReceivedPacket[] = [];
     const socket = await network.open({
       host,
       port: 0,
-      onPacket: (bytes, from, atMs) => heard.push({ text: Buffer.from(bytes).toString('latin1'), from, atMs }),
+      onPacket: (bytes, from, atMs) => received.push({ text: Buffer.from(bytes).toString('latin1'), from, atMs }),
     });
-    return { socket, heard };
+    return { socket, received };
   };
   afterEach(() => network.close());
 
   it.each(['127.0.0.1', '::1'])('carries datagrams both ways over %s, with sender address and arrival time', async (host) => {
     make();
-    const a = await hear(host);
-    const b = await hear(host);
+    const a = await listen(host);
+    const b = await listen(host);
     const sentMs = monotonicNowMs();
     a.socket.send(Buffer.from('hello'), b.socket.local);
-    await until('it arrives', () => b.heard.length === 1);
-    expect(b.heard[0]).toMatchObject({ text: 'hello' });
-    expect(b.heard[0]?.from).toBe(a.socket.local);
-    expect(b.heard[0]?.atMs).toBeGreaterThanOrEqual(sentMs - 1);
-    expect(b.heard[0]?.atMs).toBeLessThanOrEqual(monotonicNowMs());
-    b.socket.send(Buffer.from('back'), b.heard[0]?.from as NetAddress);
-    await until('the response arrives', () => a.heard.length === 1);
+    await until('it arrives', () => b.received.length === 1);
+    expect(b.received[0]).toMatchObject({ text: 'hello' });
+    expect(b.received[0]?.from).toBe(a.socket.local);
+    expect(b.received[0]?.atMs).toBeGreaterThanOrEqual(sentMs - 1);
+    expect(b.received[0]?.atMs).toBeLessThanOrEqual(monotonicNowMs());
+    b.socket.send(Buffer.from('back'), b.received[0]?.from as NetAddress);
+    await until('the response arrives', () => a.received.length === 1);
     expect(network.counters()).toMatchObject({ packetsSent: 2, packetsReceived: 2, receiveDrops: 0 });
   });
 
   it('sends packet trains that arrive as the original packets', async () => {
     make().setSink({ packet() {}, unsent() {} });
     const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, usesGso: true });
-    const [one, other] = [await hear('127.0.0.1'), await hear('127.0.0.1')];
+    const [one, other] = [await listen('127.0.0.1'), await listen('127.0.0.1')];
     const sizes = [300, 300, 299, 299, 300, 0, 300, 20, 20, ...new Array<number>(50).fill(1_452), 1_453, 1_453, 300];
     const texts = sizes.map((size, index) => String.fromCharCode(index).repeat(size));
     for (const { socket } of [one, other]) for (const text of texts) sender.send(Buffer.from(text), socket.local);
-    await until('all have arrived', () => one.heard.length + other.heard.length === 2 * texts.length);
-    for (const { heard } of [one, other]) expect(heard.map(({ text }) => text)).toEqual(texts);
+    await until('all have arrived', () => one.received.length + other.received.length === 2 * texts.length);
+    for (const { received } of [one, other]) expect(received.map(({ text }) => text)).toEqual(texts);
     expect(network.counters().packetsSent).toBe(2 * texts.length);
   });
 
   it('copies outgoing data and preserves its order across batches', async () => {
     make();
-    const a = await hear('127.0.0.1');
-    const b = await hear('127.0.0.1');
+    const a = await listen('127.0.0.1');
+    const b = await listen('127.0.0.1');
     const bytes = Buffer.alloc(4);
     const expected: string[] = [];
     for (let index = 0; index < 300; index++) {
@@ -73,23 +73,23 @@ describe.each(kinds)('UDP network %s', (kind) => {
       expected.push(bytes.toString('latin1'));
       a.socket.send(bytes, b.socket.local);
     }
-    await until('all arrive', () => b.heard.length === 300);
-    expect(b.heard.map(({ text }) => text)).toEqual(expected);
+    await until('all arrive', () => b.received.length === 300);
+    expect(b.received.map(({ text }) => text)).toEqual(expected);
   });
 
   it('carries an empty datagram and a maximum-size datagram', async () => {
     make();
-    const a = await hear('127.0.0.1');
-    const b = await hear('127.0.0.1');
+    const a = await listen('127.0.0.1');
+    const b = await listen('127.0.0.1');
     a.socket.send(new Uint8Array(0), b.socket.local);
     a.socket.send(new Uint8Array(65_507).fill(65), b.socket.local);
-    await until('both arrive', () => b.heard.length === 2);
-    expect(b.heard.map(({ text }) => text.length)).toEqual([0, 65_507]);
+    await until('both arrive', () => b.received.length === 2);
+    expect(b.received.map(({ text }) => text.length)).toEqual([0, 65_507]);
   });
 
   it('rejects with an error code when a socket cannot be opened', async () => {
     make();
-    const { socket } = await hear('127.0.0.1');
+    const { socket } = await listen('127.0.0.1');
     const opening = async (host: string, port: number) => network.open({ host, port, onPacket() {} });
     await expect(opening('127.0.0.1', socket.local.port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
     await expect(opening('192.0.2.1', 0)).rejects.toMatchObject({ code: 'EADDRNOTAVAIL' });
@@ -98,7 +98,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
 
   it('counts sends that the kernel rejects', async () => {
     make();
-    const { socket } = await hear('127.0.0.1');
+    const { socket } = await listen('127.0.0.1');
     // An IPv4 socket cannot send to an IPv6 address.
     socket.send(Buffer.from('lost'), network.address('::1', 9));
     await until('it is counted', () => network.counters().sendFailures.size > 0);
@@ -139,8 +139,8 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(packets[0]).toEqual({ tag: 7, bytes: '8088ffff00000002deadbeef030405', from: sender.local.index });
 
     const other = createUdpNetwork({ nowMs: monotonicNowMs, kind });
-    const stranger = await other.open({ host: '127.0.0.1', port: 0, onPacket() {} });
-    stranger.send(new Uint8Array(3_000), other.address('127.0.0.1', receiver.local.port));
+    const otherSocket = await other.open({ host: '127.0.0.1', port: 0, onPacket() {} });
+    otherSocket.send(new Uint8Array(3_000), other.address('127.0.0.1', receiver.local.port));
     await until('the packet from the unknown sender arrives', () => packets.length === 2);
     expect(packets[1]?.from).toBe(-1);
     other.close();

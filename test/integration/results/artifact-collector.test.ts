@@ -135,10 +135,10 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     writeFileSync(path, first);
     await until('the first is confirmed', () => collector.counters().confirmedFiles >= 1);
     truncateSync(path);
-    appendFileSync(path, 'anew');
+    appendFileSync(path, 'next');
     await finish(collector);
     expect((await stored('out.log', 0)).equals(first)).toBe(true);
-    expect((await stored('out.log', 1)).toString()).toBe('anew');
+    expect((await stored('out.log', 1)).toString()).toBe('next');
   });
 
   it('resume after a crash at any point, without duplicates or gaps', async () => {

@@ -105,8 +105,8 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(summary.artifacts?.gaps.map(({ name }) => name)).toEqual(expect.arrayContaining(['node-2']));
     expect(new Set(summary.artifacts?.gaps.map(({ name }) => name))).toEqual(new Set(['node-2']));
     expect(manifestOf(store).gaps).toEqual(expect.arrayContaining([expect.objectContaining({ kind: 'not-final', node: victim })]));
-    const said = summary.verdict.reasons.find(({ code }) => code === 'artifacts-missing');
-    expect(said).toMatchObject({ level: 'note', message: expect.stringContaining('node-2') });
+    const reason = summary.verdict.reasons.find(({ code }) => code === 'artifacts-missing');
+    expect(reason).toMatchObject({ level: 'note', message: expect.stringContaining('node-2') });
     expect(textOf(store, victim, 'own-windows.bin').length).toBeGreaterThan(100);
     expect(readFileSync(join(folder, 'summary.txt'), 'utf8')).toContain('final file list was not uploaded');
   });
@@ -166,16 +166,16 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const left = started.filter(([name]) => name !== coordinator);
     expect(await Promise.all(left.map(([, ran]) => ran?.ended))).toEqual([112, 112]);
     // The successor writes a report even when the swarm terminates itself.
-    const places = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
-    const reports = places.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
+    const summaryPaths = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
+    const reports = summaryPaths.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
     expect(reports.length).toBeGreaterThan(0);
     for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
     const { gaps } = manifestOf(store);
     expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
-    const far = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
-    expect(far.integrity.windows).toBeGreaterThan(0);
-    expect(far.run.end).toBe('coordinator-lost');
-    expect(far.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
+    const fromStore = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
+    expect(fromStore.integrity.windows).toBeGreaterThan(0);
+    expect(fromStore.run.end).toBe('coordinator-lost');
+    expect(fromStore.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
   });
 
   it('builds a report from the store alone, using the windows of the nodes if the coordinator left none', async () => {
@@ -183,10 +183,10 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const { runId, nodes } = manifestOf(store);
     const folder = readdirSync(join(kit.folder, 'runs')).find((name) => name.endsWith('kept')) ?? '';
     const local = summaryOf(await kit.run('report', join('runs', folder), '--json'));
-    const far = summaryOf(await kit.run('report', 'dir:whole-store', '--json'));
-    expect(far.artifacts).toMatchObject({ gaps: [], files: local.artifacts?.files });
+    const fromStore = summaryOf(await kit.run('report', 'dir:whole-store', '--json'));
+    expect(fromStore.artifacts).toMatchObject({ gaps: [], files: local.artifacts?.files });
     const measured = ({ files, integrity, ...summary }: Summary) => ({ ...summary, windows: integrity.windows, gaps: integrity.gaps });
-    expect(measured(far)).toEqual(measured(local));
+    expect(measured(fromStore)).toEqual(measured(local));
 
     const seed = idOf(local, 'seed');
     for (const { key, source } of nodes[seed]?.segments ?? []) if (/^(windows|facts)\./.test(source)) rmSync(join(store, runId, seed, key));
@@ -211,9 +211,9 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(keys).toContain(`${summary.run.runId}/artifacts.json`);
     // The file count excludes the file lists and the manifest.
     expect(keys).toHaveLength((summary.artifacts?.files ?? 0) + 3 + 1);
-    const far = summaryOf(await kit.run('report', address, '--json'));
-    expect(far.artifacts).toEqual(summary.artifacts);
-    expect(far.load).toEqual(summary.load);
+    const fromStore = summaryOf(await kit.run('report', address, '--json'));
+    expect(fromStore.artifacts).toEqual(summary.artifacts);
+    expect(fromStore.load).toEqual(summary.load);
   });
 
   it.skipIf(long.isMissing)(long.title('skips a hanging upload on the second Ctrl-C and still reports the verdict'), async () => {
@@ -239,13 +239,13 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     ['a folder that cannot be created', ['doctor', '--artifacts', 'dir:/proc/nowhere/store'], 'cannot create the artifact store'],
     ['an invalid store URL', ['seed', '--artifacts', 'ftp://x'], 's3://BUCKET/PREFIX'],
     ['a local folder for remote machines', ['launch', 'kept.yaml', '--on', 'ssh:r:t=1', '--host', 'h', '--artifacts', 'dir:x'], 's3://'],
-  ])('rejects %s before anything starts', async (_what, args, said) => {
+  ])('rejects %s before anything starts', async (_what, args, reason) => {
     kit.environment.AWS_ENDPOINT_URL_S3 = lab.url;
     kit.environment.QUILT_SSH_HOSTS = join(kit.folder, 'hosts.yaml');
     writeFileSync(kit.environment.QUILT_SSH_HOSTS, 'r: [{ host: 10.0.0.5, user: load, cores: 8 }]\n');
     const before = readdirSync(join(kit.folder, 'runs')).length;
     const { code, err } = await kit.run(...args);
-    expect({ code, err: err() }).toMatchObject({ code: 104, err: expect.stringContaining(said) });
+    expect({ code, err: err() }).toMatchObject({ code: 104, err: expect.stringContaining(reason) });
     expect(readdirSync(join(kit.folder, 'runs'))).toHaveLength(before);
     expect(kit.processes()).toEqual([]);
   });

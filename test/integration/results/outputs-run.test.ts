@@ -150,8 +150,8 @@ describe('a run with outputs', () => {
           JSON.parse(line) as { type: string; metric: string; data: { value: number; count: number; tags: Record<string, string> } },
       )
       .filter(({ type }) => type === 'Point');
-    const added = (metric: string, figure: 'value' | 'count'): number =>
-      points.filter((each) => each.metric === metric).reduce((sum, { data }) => sum + data[figure], 0);
+    const added = (metric: string, field: 'value' | 'count'): number =>
+      points.filter((each) => each.metric === metric).reduce((sum, { data }) => sum + data[field], 0);
     expect([added('http_reqs', 'value'), added('data_sent', 'value'), added('ep_started', 'value')]).toEqual([requests, sent, started]);
     expect(added('http_req_duration', 'count')).toBe(durations);
     expect(new Set(points.map(({ data }) => data.tags.node))).toEqual(new Set(['node-1', 'node-2']));

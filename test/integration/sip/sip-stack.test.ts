@@ -162,22 +162,22 @@ describe('a registration', () => {
       else if (proven !== nonce) peer.send(replyText(text, 401, challenge(proven !== null)));
       else peer.send(replyText(text, 200, { headers: [`Contact: ${headerIn(text, 'Contact').replace(/expires=\d+/, 'expires=1')}`] }));
     });
-    const told: SipRegistrationEvent[] = [];
+    const events: SipRegistrationEvent[] = [];
     const registration = endpoint.agent.register({
       registrar: `sip:${HOST}:${registrar.port}`,
       expiresS: 60,
       refreshFraction: 0.05,
-      onState: (event) => void told.push(event),
+      onState: (event) => void events.push(event),
     });
-    await until('it was refreshed', () => told.length === 2);
+    await until('it was refreshed', () => events.length === 2);
     nonce = 'second';
-    await until('it was refreshed with the new nonce', () => told.length >= 4);
+    await until('it was refreshed with the new nonce', () => events.length >= 4);
     registration.unregister();
-    await until('it is unregistered', () => told.at(-1)?.kind === 'unregistered');
-    expect(told[0]).toMatchObject({ kind: 'registered', expiresS: 1, isRefresh: false, challenges: 1 });
-    expect(told[1]).toMatchObject({ kind: 'registered', isRefresh: true, challenges: 0 });
-    expect(told.filter((event) => event.kind === 'registered' && event.isRefresh && event.challenges === 1)).toHaveLength(1);
-    expect(told.at(-1)).toMatchObject({ status: 200 });
+    await until('it is unregistered', () => events.at(-1)?.kind === 'unregistered');
+    expect(events[0]).toMatchObject({ kind: 'registered', expiresS: 1, isRefresh: false, challenges: 1 });
+    expect(events[1]).toMatchObject({ kind: 'registered', isRefresh: true, challenges: 0 });
+    expect(events.filter((event) => event.kind === 'registered' && event.isRefresh && event.challenges === 1)).toHaveLength(1);
+    expect(events.at(-1)).toMatchObject({ status: 200 });
     expect(registrar.received.filter((text) => headerIn(text, 'Expires') === '60')).toHaveLength(1);
     expect(new Set(registrar.received.map((text) => headerIn(text, 'Call-ID'))).size).toBe(1);
   });
@@ -188,10 +188,10 @@ describe('a registration', () => {
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
       peer.send(replyText(text, 401, { headers: [`WWW-Authenticate: Digest realm="r", nonce="n${++asked}", qop="auth"`] }));
     });
-    const told: SipRegistrationEvent[] = [];
-    endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void told.push(event) });
-    await until('it has failed', () => told.length > 0);
-    expect(told).toMatchObject([{ kind: 'failed', cause: 'auth-rejected', status: 401 }]);
+    const events: SipRegistrationEvent[] = [];
+    endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void events.push(event) });
+    await until('it has failed', () => events.length > 0);
+    expect(events).toMatchObject([{ kind: 'failed', cause: 'auth-rejected', status: 401 }]);
     expect(asked).toBe(3);
   });
 
@@ -203,10 +203,10 @@ describe('a registration', () => {
       const challenge = `WWW-Authenticate: Digest realm="r", nonce="n${isKnown ? asked : ++asked}", qop="auth"`;
       peer.send(isKnown ? replyText(text, 200) : replyText(text, 401, { headers: [challenge] }));
     });
-    const told: SipRegistrationEvent[] = [];
-    endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void told.push(event) });
-    await until('it is answered', () => told.length > 0);
-    expect(told).toMatchObject([{ kind: 'registered', challenges: 2 }]);
+    const events: SipRegistrationEvent[] = [];
+    endpoint.agent.register({ registrar: `sip:${HOST}:${registrar.port}`, expiresS: 60, onState: (event) => void events.push(event) });
+    await until('it is answered', () => events.length > 0);
+    expect(events).toMatchObject([{ kind: 'registered', challenges: 2 }]);
   });
 
   it('is renewed when the connection for incoming calls breaks', async () => {
@@ -218,16 +218,16 @@ describe('a registration', () => {
     });
     await new Promise<void>((resolve) => registrar.listen(0, HOST, resolve));
     const { port } = registrar.address() as AddressInfo;
-    const told: SipRegistrationEvent[] = [];
+    const events: SipRegistrationEvent[] = [];
     endpoint.agent.register({
       registrar: `sip:${HOST}:${port};transport=tcp`,
       expiresS: 600,
-      onState: (event) => void told.push(event),
+      onState: (event) => void events.push(event),
     });
-    await until('it is registered', () => told.length === 1);
+    await until('it is registered', () => events.length === 1);
     connections[0]?.destroy();
-    await until('it is registered again', () => told.length === 2);
-    expect(told).toMatchObject([
+    await until('it is registered again', () => events.length === 2);
+    expect(events).toMatchObject([
       { kind: 'registered', isRefresh: false },
       { kind: 'registered', isRefresh: true },
     ]);
@@ -241,7 +241,7 @@ describe('strangers', () => {
   it('a forged BYE gets 481, is counted, and does not end the call', async () => {
     const called = await startEndpoint();
     const caller = await udpPeer(called.port);
-    const stranger = await udpPeer(called.port);
+    const unknownPeer = await udpPeer(called.port);
     const uri = uriOf(called);
     const invite = { uri, at: `${HOST}:${caller.port}` };
     caller.send(peerRequest('INVITE', { ...invite, body: SDP }));
@@ -249,13 +249,13 @@ describe('strangers', () => {
     caller.send(peerRequest('ACK', { ...invite, ...dialog, branch: 'z9hG4bK-ack' }));
     await called.waitForEvent('answered 200');
     const forge = (part: object): void =>
-      stranger.send(
-        peerRequest('BYE', { at: `${HOST}:${stranger.port}`, ...dialog, cseq: 9, branch: `z9hG4bK-${Object.keys(part)}`, ...part }),
+      unknownPeer.send(
+        peerRequest('BYE', { at: `${HOST}:${unknownPeer.port}`, ...dialog, cseq: 9, branch: `z9hG4bK-${Object.keys(part)}`, ...part }),
       );
     forge({ fromTag: 'guess' });
     forge({ callId: 'guess' });
     forge({ toTag: 'guess' });
-    await stranger.waitForMessage('SIP/2.0 481', 2);
+    await unknownPeer.waitForMessage('SIP/2.0 481', 2);
     expect(called.counts).toEqual(
       new Map([
         ['forged', 2],
@@ -281,18 +281,18 @@ describe('strangers', () => {
 
   it('stray responses, stray ACKs and garbage are counted by kind and leave no state', async () => {
     const endpoint = await startEndpoint();
-    const stranger = await udpPeer(endpoint.port);
-    const at = `${HOST}:${stranger.port}`;
-    stranger.send(replyText(peerRequest('INVITE', { at }), 200));
-    stranger.send(peerRequest('ACK', { at, uri: uriOf(endpoint), toTag: 'x' }));
-    stranger.send('\r\n\r\n');
-    stranger.send('not sip at all\r\n\r\n');
-    stranger.send(Buffer.alloc(600, 0xff));
-    stranger.send(peerRequest('OPTIONS', { at, uri: uriOf(endpoint) }).replace(/^Call-ID: .*\r\n/m, ''));
+    const unknownPeer = await udpPeer(endpoint.port);
+    const at = `${HOST}:${unknownPeer.port}`;
+    unknownPeer.send(replyText(peerRequest('INVITE', { at }), 200));
+    unknownPeer.send(peerRequest('ACK', { at, uri: uriOf(endpoint), toTag: 'x' }));
+    unknownPeer.send('\r\n\r\n');
+    unknownPeer.send('not sip at all\r\n\r\n');
+    unknownPeer.send(Buffer.alloc(600, 0xff));
+    unknownPeer.send(peerRequest('OPTIONS', { at, uri: uriOf(endpoint) }).replace(/^Call-ID: .*\r\n/m, ''));
     for (const kind of ['stray-response', 'stray-ack', 'keep-alive']) await endpoint.waitForCount(kind);
     expect(await sendOptions(endpoint, uriOf(endpoint))).toMatchObject({ status: 200 });
     expect([...endpoint.counts].filter(([kind]) => kind.startsWith('malformed-')).reduce((sum, [, count]) => sum + count, 0)).toBe(3);
-    expect(await stranger.waitForMessage('SIP/2.0 400')).toContain('CSeq: 1 OPTIONS');
+    expect(await unknownPeer.waitForMessage('SIP/2.0 400')).toContain('CSeq: 1 OPTIONS');
     expect(endpoint.stack.gauges().calls).toBe(0);
   });
 });
@@ -370,16 +370,16 @@ describe('close', () => {
     const gone = new Promise<void>((resolve) => silent.once('close', () => resolve()));
     silent.on('error', () => {});
     await new Promise<void>((resolve) => silent.once('connect', resolve));
-    const told: SipRegistrationEvent[] = [];
+    const events: SipRegistrationEvent[] = [];
     const silence = await udpPeer(endpoint.port);
     const registrar = `sip:${HOST}:${silence.port};transport=tls`;
-    endpoint.agent.register({ registrar, expiresS: 60, onState: (event) => void told.push(event) });
+    endpoint.agent.register({ registrar, expiresS: 60, onState: (event) => void events.push(event) });
     await endpoint.stack.close();
     await gone;
     expect(endpoint.stack.gauges()).toEqual({ agents: 0, calls: 0, transactions: 0, connections: 0 });
     expect(endpoint.timersWaiting()).toBe(0);
     expect(endpoint.events).toEqual([]);
-    expect(told).toEqual([]);
+    expect(events).toEqual([]);
     await expect(endpoint.stack.createAgent({ ...late, localSocket: 'own' })).rejects.toThrow('the stack is closed');
     await until('the caller lost its connection', () => caller.events.some((event) => event.startsWith('failed transport')));
   });

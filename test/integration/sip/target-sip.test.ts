@@ -58,12 +58,12 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     const { target, uri, meetingId, api } = started;
     expect(uri).toBe(`sip:${meetingId}@127.0.0.1:${target.sipPort}`);
     const caller = await client(transport, started);
-    const ear = await media();
-    const { toTag, mediaPort } = await establishSipCall(caller, uri, 'c1', ear.port);
+    const rtpSocket = await media();
+    const { toTag, mediaPort } = await establishSipCall(caller, uri, 'c1', rtpSocket.port);
     expect(await (await api('GET', `/api/meetings/${meetingId}`)).json()).toMatchObject({ participants: 1 });
-    for (let sequence = 0; sequence < 20; sequence += 1) ear.socket.send(rtp({ sequence }), mediaPort, '127.0.0.1');
-    await until('all packets are echoed', () => ear.received.length === 20);
-    expect(ear.received.map((packet) => packet.readUInt16BE(2))).toEqual(Array.from({ length: 20 }, (_, index) => index));
+    for (let sequence = 0; sequence < 20; sequence += 1) rtpSocket.socket.send(rtp({ sequence }), mediaPort, '127.0.0.1');
+    await until('all packets are echoed', () => rtpSocket.received.length === 20);
+    expect(rtpSocket.received.map((packet) => packet.readUInt16BE(2))).toEqual(Array.from({ length: 20 }, (_, index) => index));
     caller.request('BYE', { uri, callId: 'c1', toTag, cseq: 2 });
     await caller.status(200, 'BYE', 'c1');
     expect(target.stats().sip).toMatchObject({
@@ -170,12 +170,12 @@ describe('hostile', () => {
     attacker.send(Buffer.alloc(60_000, 0xff));
     attacker.send('\r\n\r\n');
     const caller = await client('UDP', started);
-    const ear = await media();
-    const { mediaPort } = await establishSipCall(caller, uri, 'good', ear.port);
-    const stranger = await media();
+    const rtpSocket = await media();
+    const { mediaPort } = await establishSipCall(caller, uri, 'good', rtpSocket.port);
+    const unknownSender = await media();
     for (const bytes of [Buffer.alloc(1), rtp({ sequence: 1 }), Buffer.alloc(1_500, 0x55)]) {
-      stranger.socket.send(bytes, mediaPort, '127.0.0.1');
-      ear.socket.send(bytes.subarray(0, 11), mediaPort, '127.0.0.1');
+      unknownSender.socket.send(bytes, mediaPort, '127.0.0.1');
+      rtpSocket.socket.send(bytes.subarray(0, 11), mediaPort, '127.0.0.1');
     }
     await until('the media is counted', () => Object.values(target.stats().sip.rtp.rejected).reduce((sum, count) => sum + count, 0) === 6);
     expect(target.stats().sip.rtp.rejected).toMatchObject({ describeUnknownSender: 3 });

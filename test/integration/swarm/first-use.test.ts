@@ -94,14 +94,14 @@ it.each<[string, string[], string]>([
   ['a seed', ['seed'], '.quilt'],
   ['a launch', ['launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '--run-folder', 'launched'], 'launched'],
 ])('%s is interrupted before its swarm has formed', { timeout: PATIENCE_MS }, async (_what, args, folder) => {
-  const place = join(kit.folder, folder);
+  const directory = join(kit.folder, folder);
   kit.environment.QUILT_LOCAL_MACHINES = join(kit.folder, 'machines');
   const ran = kit.start(...args);
   // The seed is up about 200 ms after its folder appears, and `until` polls too slowly for that.
-  while (inside(place).length === 0) await new Promise((resolve) => setTimeout(resolve, 2));
+  while (inside(directory).length === 0) await new Promise((resolve) => setTimeout(resolve, 2));
   ran.child.kill('SIGINT');
   expect(await ran.ended, ran.err()).toBe(105);
   expect(ran.err()).toContain('stopped by a signal before it started');
-  expect(inside(place).filter((name) => name !== 'launches')).toEqual([]);
+  expect(inside(directory).filter((name) => name !== 'launches')).toEqual([]);
   expect(kit.processes()).toEqual([]);
 });

@@ -87,7 +87,7 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   const codec = createEntryCodec(swarmId);
   const other = makeIdentity();
   const runId = status.runId ?? '';
-  const order = (what: OperatorCommand) => signCommand(swarmId, what, (bytes) => other.sign(bytes));
+  const signedCommand = (what: OperatorCommand) => signCommand(swarmId, what, (bytes) => other.sign(bytes));
   const entries: Entry[] = [];
   const write = <K extends EntryKind>(kind: K, body: EntryBodies[K], over: Partial<Entry> = {}): Entry => {
     const last = entries.at(-1);
@@ -114,8 +114,8 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   add('phase', { term: 999_999, previous: decision, phase: 'sealed', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: 'pass' });
   add('phase', { term: status.term, previous: decision, phase: 'draining', atSwarmMs: 0, reason: 'stopped', message: 'mine', exit: null });
   add('claim', { decision, claims: Array.from({ length: status.shards }, (_, shard) => ({ shard, epoch: 99 })) });
-  add('stop', order({ order: 'stop', runId, mode: 'now', reason: 'mine' }));
-  add('scale', order({ order: 'scale', runId, scale: { group: '*', factor: 0, atMs: 0 } }));
+  add('stop', signedCommand({ order: 'stop', runId, mode: 'now', reason: 'mine' }));
+  add('scale', signedCommand({ order: 'scale', runId, scale: { group: '*', factor: 0, atMs: 0 } }));
   add('done', { windowLast: 1, teardownFailures: 9 });
   // A wrong predecessor, a gap in the chain, another author's ID, and another swarm's ID.
   entries.push(write('bye', { reason: 'x' }, { prev: '00'.repeat(32) }));
@@ -152,7 +152,7 @@ async function attackLog(host: Libp2pHost, ticket: Ticket, status: StatusView): 
   const entryCodec = createEntryCodec(swarmId);
   const codec = createMessageCodec(entryCodec);
   const { entries, forged, foreign } = hostileEntries(ticket, status);
-  const parcels = [
+  const envelopes = [
     ...codec.encodeEntries([...entries, forged], 1e6),
     encode({ v: 2, type: 'entries', entries: [createEntryCodec('another-swarm').encode(foreign)] }),
   ];
@@ -161,10 +161,10 @@ async function attackLog(host: Libp2pHost, ticket: Ticket, status: StatusView): 
   await sendToAll(
     host,
     `/quilt/2/${swarmId}/direct`,
-    [...parcels, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, garbage].map(framed),
+    [...envelopes, ...hostileMessages(status).map((message) => codec.encodeMessage(message)), heartbeat, garbage].map(framed),
   );
-  for (const bytes of [...parcels, garbage]) await host.services.gossip.publish(`quilt/2/${swarmId}/entries`, bytes);
-  for (const bytes of [heartbeat, parcels[0] ?? garbage, garbage])
+  for (const bytes of [...envelopes, garbage]) await host.services.gossip.publish(`quilt/2/${swarmId}/entries`, bytes);
+  for (const bytes of [heartbeat, envelopes[0] ?? garbage, garbage])
     await host.services.gossip.publish(`quilt/2/${swarmId}/heartbeats`, bytes);
 }
 

@@ -25,9 +25,9 @@ async function startProxy(port: number) {
     from.on('error', () => {}).on('data', (chunk) => !frozen && !dead.has(from) && to.write(chunk));
   };
   const server: Server = createServer((near) => {
-    const far = connect(port, '127.0.0.1');
-    pass(near, far);
-    pass(far, near);
+    const upstream = connect(port, '127.0.0.1');
+    pass(near, upstream);
+    pass(upstream, near);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   cleanups.push(() => {

@@ -10,7 +10,7 @@ import { DEFAULT_MESH_LIMITS } from '../../../node/adapters/mesh/limits.ts';
 import { fromText, type RecordingMesh, SWARM_ID, SWARM_KEY, startMesh, text } from '../../support/swarm/mesh-helpers.ts';
 import { until } from '../../support/until.ts';
 
-const RUBBISH = randomBytes(10 * 1024 * 1024);
+const GARBAGE = randomBytes(10 * 1024 * 1024);
 const DIRECT = `/quilt/2/${SWARM_ID}/direct`;
 const CONTROL = `/quilt/2/${SWARM_ID}/control`;
 const ENTRIES = `quilt/2/${SWARM_ID}/entries`;
@@ -21,7 +21,7 @@ afterEach(async () => {
 });
 
 /** Opens a raw TCP connection to the mesh port and ignores resets. */
-async function stranger(target: RecordingMesh): Promise<Socket> {
+async function connectRaw(target: RecordingMesh): Promise<Socket> {
   const [, , , , port] = (target.mesh.addresses()[0] ?? '').split('/');
   const socket = connect(Number(port), '127.0.0.1');
   socket.on('error', () => {});
@@ -41,7 +41,7 @@ async function insider(target: RecordingMesh): Promise<Libp2pHost> {
 }
 
 /** Opens a stream for the protocol and sends the chunks. The peer may reset the stream at any point. */
-async function say(
+async function sendBytes(
   host: Libp2pHost,
   target: RecordingMesh,
   protocol: string,
@@ -71,8 +71,8 @@ async function expectHonestService(target: RecordingMesh): Promise<void> {
 describe('an outsider', () => {
   it('is rejected when it sends 10 MB of garbage', async () => {
     const target = await startMesh({ limits: { dialMsMax: 1000 } });
-    const socket = await stranger(target);
-    socket.write(RUBBISH);
+    const socket = await connectRaw(target);
+    socket.write(GARBAGE);
     await until('it is rejected', () => target.mesh.counters().refusedConnections === 1);
     await expectHonestService(target);
     expect(target.ups).toHaveLength(1);
@@ -80,8 +80,8 @@ describe('an outsider', () => {
 
   it('is disconnected after a timeout when it sends nothing or half a handshake', async () => {
     const target = await startMesh({ limits: { dialMsMax: 1000 } });
-    await stranger(target);
-    const half = await stranger(target);
+    await connectRaw(target);
+    const half = await connectRaw(target);
     half.write(randomBytes(24));
     await until('both are rejected', () => target.mesh.counters().refusedConnections === 2);
     await expectHonestService(target);
@@ -92,7 +92,7 @@ describe('an insider', () => {
   it('has its direct stream reset when it sends 10 MB of garbage', async () => {
     const target = await startMesh();
     const host = await insider(target);
-    const stream = await say(host, target, DIRECT, [new Uint8Array([0xff, 0xff, 0xff, 0xff]), RUBBISH]);
+    const stream = await sendBytes(host, target, DIRECT, [new Uint8Array([0xff, 0xff, 0xff, 0xff]), GARBAGE]);
     await until('it is rejected', () => target.mesh.counters().malformed === 1 && !stream.isOpen());
     await expectHonestService(target);
   });
@@ -100,8 +100,8 @@ describe('an insider', () => {
   it('has its stream reset when a request is garbage or too large', async () => {
     const target = await startMesh({ limits: { requestBytesMax: 1000 } });
     const host = await insider(target);
-    await say(host, target, CONTROL, [new Uint8Array([0x7f, 0, 0, 0]), RUBBISH]);
-    await say(host, target, CONTROL, [new Uint8Array([0, 0, 3, 233]), new Uint8Array(1001)]);
+    await sendBytes(host, target, CONTROL, [new Uint8Array([0x7f, 0, 0, 0]), GARBAGE]);
+    await sendBytes(host, target, CONTROL, [new Uint8Array([0, 0, 3, 233]), new Uint8Array(1001)]);
     await until('both are rejected', () => target.mesh.counters().malformed === 2);
     await expectHonestService(target);
   });
@@ -109,9 +109,9 @@ describe('an insider', () => {
   it('has its stream reset by the sweep when it stalls mid-frame or sends nothing', async () => {
     const target = await startMesh({ limits: { sweepMs: 50 } });
     const host = await insider(target);
-    const stalled = await say(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
-    const asking = await say(host, target, CONTROL, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
-    const silent = await say(host, target, CONTROL, []);
+    const stalled = await sendBytes(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
+    const asking = await sendBytes(host, target, CONTROL, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
+    const silent = await sendBytes(host, target, CONTROL, []);
     await until('all are rejected', () => target.mesh.counters().malformed === 3);
     await until('all are reset', () => !stalled.isOpen() && !asking.isOpen() && !silent.isOpen());
     await expectHonestService(target);
@@ -120,7 +120,7 @@ describe('an insider', () => {
   it('is counted when it aborts mid-frame', async () => {
     const target = await startMesh();
     const host = await insider(target);
-    const half = await say(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
+    const half = await sendBytes(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
     // The bytes arrive before the reset, because a connection preserves order.
     half.abort();
     await until('it is counted', () => target.mesh.counters().malformed === 1);
@@ -130,8 +130,8 @@ describe('an insider', () => {
   it('does no harm by sending 10 MB of garbage as gossip', async () => {
     const target = await startMesh();
     const host = await insider(target);
-    await say(host, target, '/meshsub/1.2.0', [RUBBISH]);
-    await say(host, target, '/meshsub/1.2.0', [new Uint8Array([5, 1, 2, 3, 4, 5]), RUBBISH.subarray(0, 1000)]);
+    await sendBytes(host, target, '/meshsub/1.2.0', [GARBAGE]);
+    await sendBytes(host, target, '/meshsub/1.2.0', [new Uint8Array([5, 1, 2, 3, 4, 5]), GARBAGE.subarray(0, 1000)]);
     expect(target.gossip).toEqual([]);
     await expectHonestService(target);
   });

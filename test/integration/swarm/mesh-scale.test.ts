@@ -161,7 +161,7 @@ describe('a connection between members', () => {
   async function untilGossipArrives(from: RecordingMesh, to: RecordingMesh, words: string): Promise<void> {
     await until(`${words} arrived`, () => {
       void from.mesh.publish('entries', text(words));
-      return to.gossip.some((heard) => heard.text === words);
+      return to.gossip.some((message) => message.text === words);
     });
   }
 

@@ -27,15 +27,15 @@ describe('20 nodes on one IP', () => {
     // Wait until a probe from each node has reached all others. Gossip is lossy for the first few heartbeats, so probes
     // are repeated.
     let round = 0;
-    const heard = (node: (typeof all)[number], word: string) =>
+    const received = (node: (typeof all)[number], word: string) =>
       new Set(node.gossip.filter((item) => item.text.startsWith(word)).map((item) => item.from));
     await until('probes of all nodes reach all nodes', async () => {
       if (round++ % 100 === 0) await Promise.all(all.map((node) => node.mesh.publish('heartbeats', text(`probe ${round}`))));
-      return all.every((node) => heard(node, 'probe').size === NODES - 1);
+      return all.every((node) => received(node, 'probe').size === NODES - 1);
     });
 
     await Promise.all(all.map((node) => node.mesh.publish('entries', text(`entry of ${node.mesh.self}`))));
-    await until('every entry has reached every other node', () => all.every((node) => heard(node, 'entry').size === NODES - 1));
+    await until('every entry has reached every other node', () => all.every((node) => received(node, 'entry').size === NODES - 1));
     for (const node of all) {
       const entries = node.gossip.filter((item) => item.topic === 'entries');
       expect(entries.length, 'each exactly once').toBe(NODES - 1);

@@ -126,8 +126,8 @@ describe('connecting', () => {
     await stopMesh(b);
     expect(codeOf(await a.mesh.dial(b.mesh.self, [addressOfB]))).toBe('QUILT_DIAL_REFUSED');
     expect(codeOf(await a.mesh.dial(b.mesh.self, [addressOfB, 'nonsense', '/ip4/1.2.3.4']))).toBe('QUILT_DIAL_REFUSED');
-    const stranger = await startMesh();
-    expect(codeOf(await a.mesh.dial(stranger.mesh.self, ['nonsense']))).toBe('QUILT_DIAL_NO_ADDRESS');
+    const outsider = await startMesh();
+    expect(codeOf(await a.mesh.dial(outsider.mesh.self, ['nonsense']))).toBe('QUILT_DIAL_NO_ADDRESS');
     expect(codeOf(await a.mesh.dial(a.mesh.self, a.mesh.addresses()))).toBe('QUILT_DIAL_NO_ADDRESS');
   });
 

@@ -25,7 +25,7 @@ afterEach(() => {
 
 interface Started {
   readonly child: ChildProcess;
-  readonly said: FromWorker[];
+  readonly messages: FromWorker[];
   readonly exited: Promise<unknown>;
 }
 
@@ -40,8 +40,8 @@ async function startWith(seconds: string): Promise<Started> {
   if (!parsed.ok) throw new Error(JSON.stringify(parsed.problems));
   const child = fork(script, { serialization: 'advanced', execArgv: [] });
   worker = child;
-  const said: FromWorker[] = [];
-  child.on('message', (message) => said.push(message as FromWorker));
+  const messages: FromWorker[] = [];
+  child.on('message', (message) => messages.push(message as FromWorker));
   const send = (message: ToWorker): boolean => child.send(message);
   const folder = mkdtempSync(join(tmpdir(), 'quilt-worker-'));
   const targets = ['127.0.0.1:9'];
@@ -56,12 +56,12 @@ async function startWith(seconds: string): Promise<Started> {
     workerIndex: 0,
   });
   send({ type: 'grant', untilMs: monotonicNowMs() + 60_000 });
-  await expect.poll(() => said.map(({ type }) => type), { timeout: 15_000 }).toContain('ready');
+  await expect.poll(() => messages.map(({ type }) => type), { timeout: 15_000 }).toContain('ready');
   for (const shard of makePlan(parsed.value).shards) {
     send({ type: 'load', id: `${shard.id}.1`, shard, t0Ms: monotonicNowMs(), fromMs: 0, restartRatePerS: 100, scales: [] });
   }
   await expect.poll(() => processesWith(`sleep ${seconds}`).length, { timeout: 10_000 }).toBeGreaterThan(0);
-  return { child, said, exited: once(child, 'exit') };
+  return { child, messages, exited: once(child, 'exit') };
 }
 
 function processesWith(text: string): string[] {
@@ -80,9 +80,9 @@ function processesWith(text: string): string[] {
 
 describe('a worker process', () => {
   it('takes commands, reports every second, and ends on exit', async () => {
-    const { child, said, exited } = await startWith('971.1');
-    await expect.poll(() => said.filter(({ type }) => type === 'delta').length, { timeout: 10_000 }).toBeGreaterThan(1);
-    const delta = said.findLast((message) => message.type === 'delta');
+    const { child, messages, exited } = await startWith('971.1');
+    await expect.poll(() => messages.filter(({ type }) => type === 'delta').length, { timeout: 10_000 }).toBeGreaterThan(1);
+    const delta = messages.findLast((message) => message.type === 'delta');
     expect(delta).toMatchObject({ load: [{ group: 'sleepers', active: 1 }], health: { cpuCores: expect.any(Number) } });
     child.send({ type: 'exit' } satisfies ToWorker);
     expect(await exited).toEqual([0, null]);

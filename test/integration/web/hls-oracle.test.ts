@@ -40,9 +40,9 @@ describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
     expect(Math.abs((ours.firstFrameMs ?? 0) - (theirs.firstFrameMs ?? 0))).toBeLessThan(FIRST_FRAME_MS);
     expect([ours.rates.at(-1), theirs.levels.at(-1)?.height]).toEqual([bps, height]);
     const still = theirs.stalls.reduce((sum, { lengthMs }) => sum + lengthMs, 0);
-    const stoodMs = ours.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
-    expect(Math.abs(stoodMs - still)).toBeLessThan(STALL_MS);
-    expect(stoodMs > 0).toBe(kbps === 250);
+    const stalledMs = ours.stallsMs.reduce((sum, forMs) => sum + forMs, 0);
+    expect(Math.abs(stalledMs - still)).toBeLessThan(STALL_MS);
+    expect(stalledMs > 0).toBe(kbps === 250);
     expect(Math.abs((ours.latencyMs ?? 0) - (theirs.latencyMs ?? 0))).toBeLessThan(LATENCY_MS);
   });
 });

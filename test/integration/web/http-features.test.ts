@@ -290,12 +290,12 @@ it('follows pagination links to the last page', async () => {
     { url: '${captured.next}', captures: { next }, until: { value: '${captured.next}', exists: false } },
     { url: '/end' },
   ];
-  const ways = [
+  const variants = [
     { json: '$.next', optional: true },
     { header: 'link', regex: '<([^<>]+)>; rel="next"', optional: true },
   ];
-  for (const way of ways) {
-    const lab = await run({ baseUrl: `http://127.0.0.1:${port}`, requests: pages(way) }, [port]);
+  for (const variant of variants) {
+    const lab = await run({ baseUrl: `http://127.0.0.1:${port}`, requests: pages(variant) }, [port]);
     expect(lab.errors()).toEqual([]);
     expect(seen.splice(0)).toEqual(['/items', '/items?page=2', '/items?page=3', '/end']);
   }
@@ -389,11 +389,11 @@ it.skipIf(need.isMissing)(need.title('uses a proxy, trusts a private CA and pres
   certificates();
   const { readFileSync } = await import('node:fs');
   const read = (name: string): Buffer => readFileSync(join(folder, name));
-  const who: string[] = [];
+  const users: string[] = [];
   const safe = await serve(
     (request, response) => {
       const { subject } = (request.socket as unknown as { getPeerCertificate(): { subject?: { CN?: string } } }).getPeerCertificate();
-      who.push(subject?.CN ?? '');
+      users.push(subject?.CN ?? '');
       response.end();
     },
     { key: read('server.key'), cert: read('server.pem'), ca: read('ca.pem'), requestCert: true, rejectUnauthorized: true },
@@ -406,12 +406,12 @@ it.skipIf(need.isMissing)(need.title('uses a proxy, trusts a private CA and pres
   const plain = { url: 'http://127.0.0.1:9999/x?y', checks: [{ json: '$.by', equals: 'proxy' }] };
   const lab = await run({ tls, proxy, requests: [{ url, repeat: 2 }, plain] }, [safe, port, 9999]);
   expect(lab.errors()).toEqual([]);
-  expect(who).toEqual(['ann', 'ann']);
+  expect(users).toEqual(['ann', 'ann']);
   expect(seen).toEqual(['CONNECT 127.0.0.1:PORT true', 'GET http://127.0.0.1:PORT/x?y true']);
   const refused = await run({ tls, proxy: `http://127.0.0.1:${port}`, requests: [{ url }] }, [safe, port]);
   expect(refused.errors().map(({ cause, example }) => `${cause}: ${example.replaceAll(/:\d{4,5}/g, '')}`)).toEqual([
     'proxy-refused: GET https://127.0.0.1/ at 127.0.0.1: the proxy did not connect to 127.0.0.1: HTTP/1.1 407 Who are you',
   ]);
-  const stranger = await run({ requests: [{ url }] }, [safe]);
-  expect(stranger.errors().map(({ cause }) => cause)).toEqual(['tls']);
+  const untrusted = await run({ requests: [{ url }] }, [safe]);
+  expect(untrusted.errors().map(({ cause }) => cause)).toEqual(['tls']);
 });

@@ -32,12 +32,12 @@ async function start(options: Partial<TargetOptions> = {}) {
       save: { id: '$.id', sipUri: '$.sipUri' },
     },
   };
-  const play = (groups: object, stay = '2s') => runOnce(kit, { targets: { any: '127.0.0.1:*' }, meetings, groups }, '--for', stay);
-  return { target, play, sip: `sip:127.0.0.1:${target.sipPort}` };
+  const runGroups = (groups: object, stay = '2s') => runOnce(kit, { targets: { any: '127.0.0.1:*' }, meetings, groups }, '--for', stay);
+  return { target, runGroups, sip: `sip:127.0.0.1:${target.sipPort}` };
 }
 
 test("WebSocket: a listener receives the sender's messages, and missing replies and rejected upgrades fail", async () => {
-  const { target, play } = await start();
+  const { target, runGroups } = await start();
   const before = [
     {
       url: `${target.url}/api/meetings/\${meeting.id}/participants`,
@@ -51,7 +51,7 @@ test("WebSocket: a listener receives the sender's messages, and missing replies 
       send: { rate: 0.001, json: { type: 'message', id: '${message.id}', body: 'from ${group.name}' } },
       roundTrip: { when: { json: '$.type', equals: reply } },
     });
-  const run = await play({
+  const run = await runGroups({
     sender: sender('message'),
     listener: member({ replies: [{ when: { contains: 'welcome' }, captures: { me: '$.participantId' } }] }),
     unanswered: sender('never'),
@@ -71,14 +71,14 @@ test("WebSocket: a listener receives the sender's messages, and missing replies 
 });
 
 test('SIP: makes one call over UDP and TCP, with credentials masked', async () => {
-  const { play, sip } = await start({ sipAuth: 'md5' });
+  const { runGroups, sip } = await start({ sipAuth: 'md5' });
   const behavior = {
     call: '${meeting.sipUri}',
     auth: { user: 'ann', password: 'secret' },
     do: [{ talk: '1h' }, { rejoin: '1s' }],
     repeat: true,
   };
-  const run = await play({
+  const run = await runGroups({
     udp: groupOf('sip', { server: sip, ...behavior }, IN_MEETING),
     tcp: groupOf('sip', { server: `${sip};transport=tcp`, ...behavior }, IN_MEETING),
   });
@@ -95,9 +95,9 @@ test('SIP: makes one call over UDP and TCP, with credentials masked', async () =
 });
 
 test('SIP: a call without media, a callee without a call and a failed registration are failures', async () => {
-  const { play, sip } = await start({ sipMedia: 'none' });
+  const { runGroups, sip } = await start({ sipMedia: 'none' });
   const overloaded = await start({ sipRejectRate: 1 });
-  const run = await play(
+  const run = await runGroups(
     {
       caller: groupOf('sip', { server: sip, call: '${meeting.sipUri}' }, IN_MEETING),
       callee: groupOf('sip', { server: sip }),
@@ -135,11 +135,11 @@ test('SIP: a rejected BYE is a failure, unless the call no longer exists at the 
 });
 
 test('H.323: prints RAS, Q.931 and H.245, and starts a callee before its caller', async () => {
-  const { target, play } = await start({ h323Port: 0, gatekeeperPort: 0 });
+  const { target, runGroups } = await start({ h323Port: 0, gatekeeperPort: 0 });
   const listenPort = await freePort('tcp', '127.0.0.1');
   const server = `h323:127.0.0.1:${target.h323Port}`;
   const direct = `h323:127.0.0.1:${listenPort}`;
-  const run = await play({
+  const run = await runGroups({
     room: groupOf('h323', { server, register: { gatekeeper: `127.0.0.1:${target.gatekeeperPort}` }, call: '${meeting.id}' }, IN_MEETING),
     caller: groupOf('h323', { server: direct, call: direct, tunnelling: false, fastConnect: false }),
     callee: groupOf('h323', { server, listenPort }),
@@ -156,8 +156,8 @@ test('H.323: prints RAS, Q.931 and H.245, and starts a callee before its caller'
 });
 
 test('WebRTC and HLS: the publisher starts first and leaves last, and segments are summarized', async () => {
-  const { target, play } = await start();
-  const run = await play({
+  const { target, runGroups } = await start();
+  const run = await runGroups({
     subscriber: groupOf('webrtc', { whep: { url: `${target.url}/whep/stage` } }),
     publisher: groupOf('webrtc', { whip: { url: `${target.url}/whip/stage` }, joinTimeout: '2m' }),
     player: groupOf('hls', { url: `${target.url}/live/master.m3u8` }),
@@ -200,8 +200,8 @@ for await (const line of createInterface(process.stdin)) {
 
 const sipp = needs('sipp');
 test.skipIf(sipp.isMissing)(sipp.title('SIPp: makes one call and prints its messages'), async () => {
-  const { target, play } = await start();
-  const run = await play({
+  const { target, runGroups } = await start();
+  const run = await runGroups({
     calls: groupOf('sipp', { server: `127.0.0.1:${target.sipPort}`, user: '${meeting.id}', calls: { rate: 100 } }, IN_MEETING),
   });
   expect(run.results).toEqual({ calls: 'passed' });

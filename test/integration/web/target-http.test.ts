@@ -176,8 +176,8 @@ describe('faults', () => {
     }
     const expected = seen.map((_, index) => faultAt(5, index, checked.value) ?? 'serve');
     expect(seen).toEqual(expected);
-    const count = (fate: string) => expected.filter((each) => each === fate).length;
-    for (const fate of ['error', 'garbage', 'reset', 'serve']) expect(count(fate), fate).toBeGreaterThan(0);
+    const count = (kind: string) => expected.filter((each) => each === kind).length;
+    for (const kind of ['error', 'garbage', 'reset', 'serve']) expect(count(kind), kind).toBeGreaterThan(0);
     expect(target.stats().injected).toMatchObject({ error: count('error'), garbage: count('garbage'), reset: count('reset'), hang: 0 });
     expect(target.stats().requests.byRoute).toEqual({
       'GET /api/meetings': { 200: count('serve') + count('garbage'), 503: count('error'), reset: count('reset') },
@@ -276,10 +276,10 @@ test('a target with a store serves requests only while the store is reachable', 
   const answer = () => eventually(async () => (await call('GET', '/api/meetings')).text);
   await answer().toContain('meetings');
 
-  const turnAway = (socket: Socket) => socket.destroy();
-  store.on('connection', turnAway);
-  sessions.forEach(turnAway);
+  const rejectConnection = (socket: Socket) => socket.destroy();
+  store.on('connection', rejectConnection);
+  sessions.forEach(rejectConnection);
   await answer().toContain('store_gone');
-  store.off('connection', turnAway);
+  store.off('connection', rejectConnection);
   await answer().toContain('meetings');
 });

@@ -104,9 +104,9 @@ describe('segments', () => {
       const { stdout, stderr } = await promisify(execFile)('ffprobe', ['-v', 'warning', ...entries, `${target.url}/${path}.m3u8`]);
       return [stderr, ...new Set(stdout.split('\n').filter((line) => line !== ''))].sort();
     };
-    const pictures = ['h264,180,100', 'h264,360,100', 'h264,720,100'];
-    expect(await probe('packets', 'vod/master')).toEqual(['', 'aac,188', ...pictures]);
-    expect(await probe('packets', 'vod-cmaf-aes/master')).toEqual(['', 'aac,188', ...pictures]);
+    const videoStreams = ['h264,180,100', 'h264,360,100', 'h264,720,100'];
+    expect(await probe('packets', 'vod/master')).toEqual(['', 'aac,188', ...videoStreams]);
+    expect(await probe('packets', 'vod-cmaf-aes/master')).toEqual(['', 'aac,188', ...videoStreams]);
     // Decode only one rendition, because decoding is slower.
     expect(await probe('frames', 'vod-ranges/low/index')).toEqual(['', 'aac,188', 'h264,180,100']);
   });
@@ -187,9 +187,9 @@ test('the webcast WebSocket delivers presence, events, chat and polls', async ()
       unknown
     >;
   };
-  const heard: string[][] = [[], []];
+  const received: string[][] = [[], []];
   const sockets = await Promise.all(
-    heard.map(async (messages) => {
+    received.map(async (messages) => {
       const { socketUrl } = await post('/api/webcasts/town hall/viewers', { name: 'Ann' });
       const socket = new WebSocket(String(socketUrl));
       cleanups.push(() => socket.terminate());
@@ -201,12 +201,12 @@ test('the webcast WebSocket delivers presence, events, chat and polls', async ()
   const [one, two] = sockets as [WebSocket, WebSocket];
   /** Waits until both sockets have received `count` new messages, and returns them. */
   const news = async (count: number) => {
-    await expect.poll(() => clock.advance(1).then(() => heard.map(({ length }) => length))).toEqual([count, count]);
-    const [first, second] = heard.map((messages) => messages.splice(0).map((message) => JSON.parse(message)));
+    await expect.poll(() => clock.advance(1).then(() => received.map(({ length }) => length))).toEqual([count, count]);
+    const [first, second] = received.map((messages) => messages.splice(0).map((message) => JSON.parse(message)));
     expect(second).toEqual(first);
     return first;
   };
-  for (const messages of heard) messages.length = 0;
+  for (const messages of received) messages.length = 0;
   await clock.advance(2_000);
   expect(await news(1)).toEqual([{ type: 'presence', viewers: 2 }]);
 
@@ -225,9 +225,9 @@ test('the webcast WebSocket delivers presence, events, chat and polls', async ()
     { type: 'event', id: 1 },
   ]);
 
-  const stranger = new WebSocket(`${target.wsUrl}/webcasts/x?token=1-none`);
-  stranger.on('error', () => {});
-  const [, answer] = await once(stranger, 'unexpected-response');
+  const unauthorized = new WebSocket(`${target.wsUrl}/webcasts/x?token=1-none`);
+  unauthorized.on('error', () => {});
+  const [, answer] = await once(unauthorized, 'unexpected-response');
   expect(answer.statusCode).toBe(401);
   const closed = once(one, 'close');
   await target.stop();

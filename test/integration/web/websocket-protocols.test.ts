@@ -121,21 +121,21 @@ interface Received {
 }
 
 /** Starts a plain server that passes each socket to `greet`. */
-async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; heard: Received[] }> {
+async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; received: Received[] }> {
   const server = createServer((_request, response) => response.writeHead(200, { 'set-cookie': 'sid=abc; Path=/' }).end('{}'));
   const sockets = new WebSocketServer({ server, perMessageDeflate: true });
-  const heard: Received[] = [];
+  const received: Received[] = [];
   sockets.on('connection', (socket, { headers }) => {
     const messages: string[] = [];
-    heard.push({ headers, messages });
+    received.push({ headers, messages });
     socket.on('message', (data: Buffer, isBinary) => messages.push(isBinary ? `binary ${data.toString('hex')}` : data.toString()));
     greet(socket);
   });
-  return { host: await listen(server), heard };
+  return { host: await listen(server), received };
 }
 
 it('replies to messages, captures values from them, and sends binary data', async () => {
-  const { host, heard } = await plain((socket) => socket.send('{"type":"hello","session":"s 1"}'));
+  const { host, received } = await plain((socket) => socket.send('{"type":"hello","session":"s 1"}'));
   const lab = await run(
     host,
     {
@@ -151,15 +151,18 @@ it('replies to messages, captures values from them, and sends binary data', asyn
     '500ms',
   );
   expect(lab.errors()).toEqual([]);
-  expect(heard.map(({ messages }) => messages)).toEqual([
+  expect(received.map(({ messages }) => messages)).toEqual([
     ['binary 00ff', 'in s 1'],
     ['binary 00ff', 'in s 1'],
   ]);
-  expect(heard[0]?.headers).toMatchObject({ cookie: 'sid=abc', 'sec-websocket-extensions': expect.stringContaining('permessage-deflate') });
+  expect(received[0]?.headers).toMatchObject({
+    cookie: 'sid=abc',
+    'sec-websocket-extensions': expect.stringContaining('permessage-deflate'),
+  });
 });
 
 it('replies to others but not to itself, after a delay, and detects error messages', async () => {
-  const { host, heard } = await plain((socket) => {
+  const { host, received } = await plain((socket) => {
     for (const from of ['people-0', 'ann']) socket.send(JSON.stringify({ from }));
     socket.send('{"type":"error","why":"no such room"}');
   });
@@ -174,7 +177,7 @@ it('replies to others but not to itself, after a delay, and detects error messag
     },
     '500ms',
   );
-  expect(heard.map(({ messages }) => messages).sort()).toEqual([['hi ann'], ['hi people-0', 'hi ann']]);
+  expect(received.map(({ messages }) => messages).sort()).toEqual([['hi ann'], ['hi people-0', 'hi ann']]);
   expect(counterOf(lab.metric('ws_msgs_sent'))).toBe(3);
   expect(lab.errors()[0]).toMatchObject({ side: 'target', cause: 'message', example: '{"type":"error","why":"no such room"}' });
 });

@@ -34,33 +34,33 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   afterAll(() => janus.stop());
 
   it.skipIf(long.isMissing)(long.title('EchoTest receives every packet that is counted as sent'), async () => {
-    const crowd = await startParticipants({ ...at('echotest'), publish: SMALL });
-    await crowd.waitUntil('several seconds of audio are echoed', () => crowd.sum('packets_received:audio') >= 150);
+    const participants = await startParticipants({ ...at('echotest'), publish: SMALL });
+    await participants.waitUntil('several seconds of audio are echoed', () => participants.sum('packets_received:audio') >= 150);
     for (const kind of ['audio', 'video']) {
-      const before = crowd.sum(`packets_sent:${kind}`);
+      const before = participants.sum(`packets_sent:${kind}`);
       const seen = (await medium(kind))?.stats.in.packets;
       // A packet may be in flight, and the first ones may have arrived before Janus had its keys.
       expect(seen).toBeGreaterThanOrEqual(before - 4);
-      expect(seen).toBeLessThanOrEqual(crowd.sum(`packets_sent:${kind}`));
+      expect(seen).toBeLessThanOrEqual(participants.sum(`packets_sent:${kind}`));
     }
-    expect(crowd.sum('packets_sent:video') / crowd.sum('packets_sent:audio')).toBeCloseTo(20 / 50, 1);
-    await crowd.leaveCleanly();
+    expect(participants.sum('packets_sent:video') / participants.sum('packets_sent:audio')).toBeCloseTo(20 / 50, 1);
+    await participants.leaveCleanly();
   });
 
   it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest echoes %s', async (codec) => {
-    const crowd = await startParticipants({ ...at('echotest'), publish: { video: { codec } } });
-    await crowd.waitForSamples('first_key_frame');
-    await crowd.leaveCleanly();
+    const participants = await startParticipants({ ...at('echotest'), publish: { video: { codec } } });
+    await participants.waitForSamples('first_key_frame');
+    await participants.leaveCleanly();
   });
 
   it.each([
     ['echotest', undefined, 'data_rtt'],
     ['videoroom', ROOM, 'data_delivery'],
   ])('%s carries data channel messages alongside media', async (plugin, room, metric) => {
-    const crowd = await startParticipants({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
-    await crowd.waitForSamples(metric, 10);
-    await crowd.waitForSamples('first_packet', 2);
-    await crowd.leaveCleanly();
+    const participants = await startParticipants({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
+    await participants.waitForSamples(metric, 10);
+    await participants.waitForSamples('first_packet', 2);
+    await participants.leaveCleanly();
   });
 
   it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
@@ -97,15 +97,15 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   it.skipIf(long.isMissing).each(['videoroom', 'audiobridge'])(
     long.title('%s reports the active speaker, also across ICE restarts'),
     async (plugin) => {
-      const crowd = await startParticipants(
+      const participants = await startParticipants(
         { ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } },
         2,
       );
-      await crowd.waitForSamples('speaker_switch', 3);
-      await crowd.waitUntil('ICE has restarted', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
-      const before = crowd.sum('packets_received');
-      await crowd.waitUntil('audio continues', () => crowd.sum('packets_received') > before + 50);
-      await crowd.leaveCleanly();
+      await participants.waitForSamples('speaker_switch', 3);
+      await participants.waitUntil('ICE has restarted', () => participants.sum('paths') >= 2 * participants.sum('connections'));
+      const before = participants.sum('packets_received');
+      await participants.waitUntil('audio continues', () => participants.sum('packets_received') > before + 50);
+      await participants.leaveCleanly();
     },
   );
 
@@ -121,10 +121,14 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
       clearInterval(playing);
       source.close();
     });
-    const crowd = await startParticipants({ ...at('streaming', MOUNTPOINT.id), subscribe: { only: 'audio' }, ice: { restartEvery: '1s' } });
-    await crowd.waitUntilJoined();
-    await crowd.waitUntil('ICE has restarted', () => crowd.sum('paths') >= 2);
-    await crowd.leaveCleanly();
+    const participants = await startParticipants({
+      ...at('streaming', MOUNTPOINT.id),
+      subscribe: { only: 'audio' },
+      ice: { restartEvery: '1s' },
+    });
+    await participants.waitUntilJoined();
+    await participants.waitUntil('ICE has restarted', () => participants.sum('paths') >= 2);
+    await participants.leaveCleanly();
   });
 
   it('janus-whep-server lets viewers watch a publisher', async () => {
@@ -160,23 +164,23 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   });
 
   it('reports a room that does not exist', async () => {
-    const crowd = await startParticipants(at('videoroom', 99));
-    await crowd.ended();
-    expect(crowd.failures).toEqual(['janus-426: join: No such room (99)']);
+    const participants = await startParticipants(at('videoroom', 99));
+    await participants.ended();
+    expect(participants.failures).toEqual(['janus-426: join: No such room (99)']);
   });
 
   it("works with a trickling Janus, also with the manual's custom signaling, and both are dropped when it stops", async () => {
     const other = await startJanus({ isTrickling: true });
     onTestFinished(other.stop);
-    const crowds = [
+    const participantGroups = [
       await startParticipants({ janus: { url: other.url, plugin: 'videoroom', room: ROOM }, publish: SMALL, ice: { trickle: true } }, 2),
       await startParticipants(behaviorOfManual('janus.plugin.echotest', { rooms: other.url }), 2),
     ];
-    for (const crowd of crowds) await crowd.waitForSamples('first_key_frame', 2);
+    for (const participants of participantGroups) await participants.waitForSamples('first_key_frame', 2);
     await other.stop();
-    for (const crowd of crowds) {
-      await crowd.ended();
-      expect([crowd.joined(), crowd.causes()]).toEqual([0, ['closed-1006', 'closed-1006']]);
+    for (const participants of participantGroups) {
+      await participants.ended();
+      expect([participants.joined(), participants.causes()]).toEqual([0, ['closed-1006', 'closed-1006']]);
     }
   });
 });

@@ -159,12 +159,15 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     onTestFinished(() => void server.close());
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
-    const heard: Uint8Array[] = [];
+    const received: Uint8Array[] = [];
     await new Promise((onError) => {
-      const place = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
-      createStreamTurnTransport(place, here.clock, { onError, receive: (bytes, start, end) => heard.push(bytes.subarray(start, end)) });
+      const iceServer = { url: '', host: '127.0.0.1', address: '127.0.0.1', port, isRelay: true, transport: 'tcp' } as const;
+      createStreamTurnTransport(iceServer, here.clock, {
+        onError,
+        receive: (bytes, start, end) => received.push(bytes.subarray(start, end)),
+      });
     });
-    expect([heard.length, Buffer.concat(heard).equals(stream)]).toEqual([10_000, true]);
+    expect([received.length, Buffer.concat(received).equals(stream)]).toEqual([10_000, true]);
   });
 
   it('resolve an mDNS name', async () => {
@@ -216,16 +219,16 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   it('use a separate local address each for a single-port server', async () => {
     const senders = new Map<string, number>();
     const server = await listen((bytes, { port }) => senders.set(usernameOf(decodeStun(bytes)!), port));
-    const told: number[] = [];
-    while (told.length < LINKS_TO_PROVE + 3) {
+    const reported: number[] = [];
+    while (reported.length < LINKS_TO_PROVE + 3) {
       const [end] = await signal(here, there, {
         offerer: { ports: 'shared' },
         candidates: () => [lineOf('127.0.0.1', server.address().port)],
       });
-      told.push(portOf(end.candidates[0]));
+      reported.push(portOf(end.candidates[0]));
     }
-    await until('the server has received checks from all links', () => senders.size === told.length);
-    expect([...new Set(senders.values())].sort()).toEqual(told.sort());
+    await until('the server has received checks from all links', () => senders.size === reported.length);
+    expect([...new Set(senders.values())].sort()).toEqual(reported.sort());
   });
 
   it.each([0, 1, 2, 3])('recover from the loss of DTLS flight %i', async (lost) => {
@@ -235,7 +238,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 
   it('count forged, replayed and malformed packets, and ignore a forged alert', async () => {
     const alert = Buffer.concat([Buffer.from('15fefd0001000000000001001a', 'hex')], 39);
-    const spoil = (bytes: Buffer) => [
+    const corrupt = (bytes: Buffer) => [
       alert,
       Buffer.from(bytes).fill(0, 20),
       bytes,
@@ -243,7 +246,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       bytes.subarray(0, 14),
       Buffer.alloc(3_000, 0x80),
     ];
-    const [one, other] = await connect(here, there, await throughMiddlebox((bytes) => (bytes[0] === 0x80 ? spoil(bytes) : [bytes])));
+    const [one, other] = await connect(here, there, await throughMiddlebox((bytes) => (bytes[0] === 0x80 ? corrupt(bytes) : [bytes])));
     one.send(rtpOf(1, 1));
     await until('all packets have arrived', () => other.rejected.length === 4);
     expect(other).toMatchObject({
@@ -256,15 +259,15 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 });
 
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => {
-  const hasty = { timeoutMs: 100 };
+  const shortTimeout = { timeoutMs: 100 };
   it.each<[string, string, LinkSignalingOptions]>([
     ['dtls-no-fingerprint', 'no SHA-1 or SHA-2 a=fingerprint', { answer: { fingerprints: [] } }],
     ['dtls-fingerprint', 'does not match', { answer: WRONG }],
     ['dtls-fingerprint', 'does not match', { answer: WRONG, offerer: { channels: [] } }],
     ['ice-no-credentials', 'ice-ufrag', { answer: { ufrag: 'x'.repeat(70_000) } }],
-    ['ice-no-answer', 'no response from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: hasty }],
-    ['ice-no-candidate', 'no usable UDP candidate', { offerer: hasty, candidates: (line) => [line.replace('udp', 'tcp')] }],
-    ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: hasty, candidates: () => [lineOf('peer.local', 9)] }],
+    ['ice-no-answer', 'no response from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: shortTimeout }],
+    ['ice-no-candidate', 'no usable UDP candidate', { offerer: shortTimeout, candidates: (line) => [line.replace('udp', 'tcp')] }],
+    ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: shortTimeout, candidates: () => [lineOf('peer.local', 9)] }],
     ['turn-no-server', 'no turn: server', { offerer: { isRelayOnly: true } }],
   ])('with %s: %s', async (cause, words, how) => {
     const [end] = await signal(here, there, how);
@@ -284,14 +287,14 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
   });
 
   it('after a limited number of checks, given 10,000 candidates', async () => {
-    const heard = new Set<number>();
-    const sockets = await Promise.all(Array.from({ length: 40 }, (_, index) => listen(() => heard.add(index))));
+    const received = new Set<number>();
+    const sockets = await Promise.all(Array.from({ length: 40 }, (_, index) => listen(() => received.add(index))));
     const lines = sockets.map((socket) => lineOf('127.0.0.1', socket.address().port));
     const [end] = await signal(here, there, { candidates: () => new Array<string[]>(250).fill(lines).flat() });
     await until('each candidate has been checked', () => here.skip(20).then(() => here.network.counters().packetsSent > 45));
     await here.skip(20_000);
     expect(end.failure).toMatchObject({ cause: 'ice-no-answer', detail: expect.stringContaining('only its first 100') });
-    expect(heard.size).toBe(24);
+    expect(received.size).toBe(24);
   });
 
   it('on both sides when DTLS passes in one direction only', async () => {
@@ -350,12 +353,12 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     const ends = await connect(here, there, { offerer: { channels: ['chat'] }, answerer: { channels: [] } });
     for (const end of ends) await expect.poll(() => end.channels.map(({ label }) => label)).toEqual(['chat']);
     const [ours, theirs] = [ends[0].channels[0]!, ends[1].channels[0]!];
-    const heard: unknown[] = [];
-    ours.onMessage = (message) => heard.push(message);
+    const received: unknown[] = [];
+    ours.onMessage = (message) => received.push(message);
     theirs.onMessage = (message) => theirs.send(message);
     await restart(ends);
     expect(['grüß dich', new Uint8Array(5_000), new Uint8Array(1e6)].map(ours.send)).toEqual([true, true, false]);
-    await expect.poll(() => heard).toEqual(['grüß dich', Buffer.alloc(5_000)]);
+    await expect.poll(() => received).toEqual(['grüß dich', Buffer.alloc(5_000)]);
     ends[0].link.close();
     expect(ours.send('too late')).toBe(false);
   });
@@ -369,11 +372,11 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
       onTestFinished(() => server.close());
       await until('gathering is complete', () => server.gatheringState() === 'complete');
       const sdp = server.localDescription()?.sdp ?? '';
-      const said = (name: string): string => new RegExp(`a=${name}(.*)`).exec(sdp)?.[1] ?? '';
-      const fingerprints = [{ algorithm: 'sha-256', value: said('fingerprint:sha-256 ') }];
+      const attribute = (name: string): string => new RegExp(`a=${name}(.*)`).exec(sdp)?.[1] ?? '';
+      const fingerprints = [{ algorithm: 'sha-256', value: attribute('fingerprint:sha-256 ') }];
       const offered: LinkParameters = {
-        ufrag: said('ice-ufrag:'),
-        password: said('ice-pwd:'),
+        ufrag: attribute('ice-ufrag:'),
+        password: attribute('ice-pwd:'),
         fingerprints,
         setup: 'actpass',
         isLite: false,
@@ -387,7 +390,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
         .replace(/(?<=setup:).*/g, local.setup)
         .replace(/candidate:.*/g, end.candidates[0]!);
       server.setRemoteDescription(answer, 'answer');
-      end.link.addCandidate(said('candidate:'));
+      end.link.addCandidate(attribute('candidate:'));
       await expect.poll(() => end.channels[0]?.label).toBe('news');
     };
     await Promise.all([joinOne(), joinOne()]);

@@ -36,8 +36,8 @@ async function serve(reply: (asked: ReceivedRequest) => Reply | Promise<Reply>, 
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const stop = (): void => server.close().closeAllConnections();
   onTestFinished(stop);
-  const place = `//127.0.0.1:${(server.address() as AddressInfo).port}`;
-  return { url: `http:${place}`, socketUrl: `ws:${place}`, asked, stop, lines: () => asked.map(({ line }) => line) };
+  const authority = `//127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return { url: `http:${authority}`, socketUrl: `ws:${authority}`, asked, stop, lines: () => asked.map(({ line }) => line) };
 }
 
 function serverPeers() {
@@ -65,7 +65,7 @@ describe('WHIP and WHEP', () => {
     const front = await serve(({ line }) =>
       line === 'POST /whip' ? [307, { location: `${edge.url}/edge/a` }] : [200, {}, '{"token":"t"}'],
     );
-    const crowd = await startParticipants({
+    const participants = await startParticipants({
       before: [{ url: `${front.url}/login`, captures: { token: '$.token' } }],
       whip: { url: `${front.url}/whip`, token: '${captured.token}' },
       publish: 'audio',
@@ -73,8 +73,8 @@ describe('WHIP and WHEP', () => {
       after: [{ url: `${front.url}/logout` }],
     });
     const trickled = (tag: string) => edge.asked.some(({ headers, body }) => headers['if-match'] === tag && body.includes('a=candidate:'));
-    await crowd.waitUntil('there is a second path', () => crowd.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
-    await crowd.leaveCleanly();
+    await participants.waitUntil('there is a second path', () => participants.sum('paths') >= 2 && trickled('"1"') && trickled('"2"'));
+    await participants.leaveCleanly();
     expect(offer).not.toContain('a=candidate');
     expect(front.lines()).toEqual(['POST /login', 'POST /whip', 'POST /logout']);
     expect(new Set(edge.lines())).toEqual(new Set(['POST /edge/a', 'PATCH /edge/session', 'DELETE /edge/session']));
@@ -87,17 +87,17 @@ describe('WHIP and WHEP', () => {
       if (line === 'PATCH /session') peer.applyAnswer(body);
       return line === 'POST /' ? [406, SESSION, await peer.offer()] : [204];
     });
-    const crowd = await startParticipants({ whep: { url } });
-    await crowd.waitUntilJoined();
-    await crowd.leaveCleanly();
+    const participants = await startParticipants({ whep: { url } });
+    await participants.waitUntilJoined();
+    await participants.leaveCleanly();
   });
 
   it('request relays, and use the one that is a target', async () => {
     const link = ['127.0.0.2', '127.0.0.1'].map((host) => `<turn:${host}:1?transport=tcp>; rel="ice-server"; username=u; credential=p`);
     const server = await serve(() => [204, { link }]);
-    const crowd = await startParticipants({ whep: { url: server.url }, ice: { relayOnly: true } });
-    await crowd.ended();
-    expect([server.lines(), crowd.causes(), crowd.broken]).toEqual([['OPTIONS /'], ['turn-connect-refused'], []]);
+    const participants = await startParticipants({ whep: { url: server.url }, ice: { relayOnly: true } });
+    await participants.ended();
+    expect([server.lines(), participants.causes(), participants.broken]).toEqual([['OPTIONS /'], ['turn-connect-refused'], []]);
   });
 
   it.each<[string, Reply]>([
@@ -107,9 +107,9 @@ describe('WHIP and WHEP', () => {
     ['redirect-limit', [307, { location: '/' }]],
     ['redirect-refused', [307, { location: 'http://127.0.0.2:1/' }]],
   ])('report %s', async (cause, reply) => {
-    const crowd = await startParticipants({ whep: { url: (await serve(() => reply)).url } });
-    await crowd.ended();
-    expect([crowd.causes(), crowd.broken, crowd.values('join_failed')]).toEqual([[cause], [], [1]]);
+    const participants = await startParticipants({ whep: { url: (await serve(() => reply)).url } });
+    await participants.ended();
+    expect([participants.causes(), participants.broken, participants.values('join_failed')]).toEqual([[cause], [], [1]]);
   });
 
   it.each([
@@ -121,12 +121,12 @@ describe('WHIP and WHEP', () => {
     const { url } = await serve(async ({ line, body }) =>
       line === 'POST /' ? [201, SESSION, await peer.answer(body)] : [line === 'PATCH /session' ? status : 200],
     );
-    const crowd = await startParticipants({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
-    await until('the failure is reported', () => crowd.failures.length > 0);
-    const packets = crowd.sum('packets_received');
-    if (dropped === 0) await until('media continues', () => crowd.sum('packets_received') > packets + 10);
-    await crowd.leave();
-    expect([crowd.causes(), crowd.values('dropped')]).toEqual([[cause], [dropped]]);
+    const participants = await startParticipants({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
+    await until('the failure is reported', () => participants.failures.length > 0);
+    const packets = participants.sum('packets_received');
+    if (dropped === 0) await until('media continues', () => participants.sum('packets_received') > packets + 10);
+    await participants.leave();
+    expect([participants.causes(), participants.values('dropped')]).toEqual([[cause], [dropped]]);
   });
 
   it.each([
@@ -134,9 +134,9 @@ describe('WHIP and WHEP', () => {
     ['', 'garbage'],
   ])('delete a session whose description is %j', async (body, cause) => {
     const server = await serve(() => [201, SESSION, body]);
-    const crowd = await startParticipants({ whep: { url: server.url } });
-    await crowd.ended();
-    expect([crowd.causes(), server.lines()]).toEqual([[cause], ['POST /', 'DELETE /session']]);
+    const participants = await startParticipants({ whep: { url: server.url } });
+    await participants.ended();
+    expect([participants.causes(), server.lines()]).toEqual([[cause], ['POST /', 'DELETE /session']]);
   });
 });
 
@@ -144,20 +144,20 @@ describe('a participant', () => {
   it('that only watches has not joined without media, however soon it leaves', async () => {
     const peer = serverPeers().open(SILENT);
     const { url } = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, await peer.answer(body)]));
-    const crowd = await startParticipants({ whep: { url } });
-    await crowd.waitForSamples('join');
-    await crowd.leave();
-    expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
+    const participants = await startParticipants({ whep: { url } });
+    await participants.waitForSamples('join');
+    await participants.leave();
+    expect([participants.joined(), participants.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
   });
 
   it('counts as joined when its teardown gets a late error response, and closes its media without waiting', async () => {
     const hungUp = Promise.withResolvers<Reply>();
     const peer = serverPeers().open({ onFailed: () => hungUp.resolve([500]) });
     const { url } = await serve(async ({ body }) => (body === '' ? hungUp.promise : [201, SESSION, await peer.answer(body)]));
-    const crowd = await startParticipants({ whep: { url } });
-    await crowd.waitUntilJoined();
-    await crowd.leave();
-    expect([crowd.joined(), crowd.causes(), crowd.values('dropped')]).toEqual([1, ['status-500'], [0]]);
+    const participants = await startParticipants({ whep: { url } });
+    await participants.waitUntilJoined();
+    await participants.leave();
+    expect([participants.joined(), participants.causes(), participants.values('dropped')]).toEqual([1, ['status-500'], [0]]);
   });
 
   it('reconnects after a drop, and counts as dropped when the server is gone at teardown', async () => {
@@ -165,14 +165,14 @@ describe('a participant', () => {
     const [first, second] = [peers.open(), peers.open()];
     const unused = [first, second];
     const server = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, (await unused.shift()?.answer(body)) ?? null]));
-    const crowd = await startParticipants({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
-    await crowd.waitUntilJoined();
+    const participants = await startParticipants({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
+    await participants.waitUntilJoined();
     first.close();
-    await until('it has rejoined', () => crowd.values('join_failed').length === 2);
-    expect([crowd.joined(), crowd.causes(), crowd.values('join_failed')]).toEqual([1, ['dtls-closed'], [0, 0]]);
+    await until('it has rejoined', () => participants.values('join_failed').length === 2);
+    expect([participants.joined(), participants.causes(), participants.values('join_failed')]).toEqual([1, ['dtls-closed'], [0, 0]]);
     server.stop();
-    await crowd.leave();
-    expect([crowd.joined(), crowd.values('dropped')]).toEqual([0, [1, 1]]);
+    await participants.leave();
+    expect([participants.joined(), participants.values('dropped')]).toEqual([0, [1, 1]]);
   });
 });
 
@@ -180,7 +180,7 @@ describe('custom', () => {
   it("answers every offer on a second connection, as in the manual's example", async () => {
     const peers = serverPeers();
     const [taking, giving] = [peers.open(SILENT), peers.open()];
-    const heard: string[] = [];
+    const received: string[] = [];
     const server = await serve(
       async ({ body }) => [200, {}, await taking.answer(body)],
       async (socket) => {
@@ -188,19 +188,19 @@ describe('custom', () => {
         socket.on('message', (data) => {
           const { answer } = JSON.parse(String(data));
           if (answer !== undefined) giving.applyAnswer(answer);
-          if (heard.push(answer === undefined ? 'candidate' : 'answer') === 2) void offer();
+          if (received.push(answer === undefined ? 'candidate' : 'answer') === 2) void offer();
         });
         await offer();
       },
     );
-    const crowd = await startParticipants({
+    const participants = await startParticipants({
       ...behaviorOfManual('peer: second', { api: server.url, rooms: server.socketUrl }),
       publish: 'audio',
     });
-    await crowd.waitUntilJoined();
-    await crowd.waitForSamples('first_packet');
-    await expect.poll(() => heard).toEqual(['answer', 'candidate', 'answer']);
-    await crowd.leaveCleanly();
+    await participants.waitUntilJoined();
+    await participants.waitForSamples('first_packet');
+    await expect.poll(() => received).toEqual(['answer', 'candidate', 'answer']);
+    await participants.leaveCleanly();
     expect(server.asked[0]?.headers['content-type']).toBe('application/sdp');
   });
 
@@ -218,9 +218,9 @@ describe('custom', () => {
       { until: { json: '$.id' }, captures: { id: '$.id' } },
       { name: 'join', json: { id: '${captured.id}' }, until: { equals: 'in' } },
     ];
-    const crowd = await startParticipants({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
-    await crowd.ended();
-    expect([crowd.failures, crowd.values('req_failed:join')]).toEqual([['refused: the server sent full for a"b'], [1]]);
+    const participants = await startParticipants({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
+    await participants.ended();
+    expect([participants.failures, participants.values('req_failed:join')]).toEqual([['refused: the server sent full for a"b'], [1]]);
   });
 });
 
@@ -234,9 +234,9 @@ it.each([
     () => [404],
     (socket) => socket.on('message', () => socket.send(message)),
   );
-  const crowd = await startParticipants({ janus: { url: socketUrl, plugin: 'echotest' } });
-  await crowd.ended();
-  expect([crowd.causes(), crowd.broken]).toEqual([[cause], []]);
+  const participants = await startParticipants({ janus: { url: socketUrl, plugin: 'echotest' } });
+  await participants.ended();
+  expect([participants.causes(), participants.broken]).toEqual([[cause], []]);
 });
 
 it('livekit: participants with the right secret meet until the server disconnects them', async () => {
@@ -244,9 +244,9 @@ it('livekit: participants with the right secret meet until the server disconnect
   await room.listen();
   onTestFinished(() => room.close());
   const livekit = { url: room.url, ...API, room: 'room' };
-  const stranger = await startParticipants({ livekit: { ...livekit, apiSecret: 'wrong' } });
-  await stranger.ended();
-  expect(stranger.causes()).toEqual(['status-401']);
+  const unauthorized = await startParticipants({ livekit: { ...livekit, apiSecret: 'wrong' } });
+  await unauthorized.ended();
+  expect(unauthorized.causes()).toEqual(['status-401']);
 
   const publish = { video: { rate: '200kbit', frameRate: 10, adaptive: false } };
   const camera = await startParticipants({ livekit, publish, data: { rate: 10 } }, 1, 'camera');

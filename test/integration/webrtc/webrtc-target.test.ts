@@ -60,7 +60,7 @@ it('in the room of sfu.yaml, each participant receives the set number of others,
   await people.waitForSamples('speaker_switch');
   await people.leaveCleanly();
   await until('all have left', () => seen().connections.active === 0);
-  expect([host, people].map((crowd) => crowd.values('first_packet:video').length)).toEqual([1, 4]);
+  expect([host, people].map((participants) => participants.values('first_packet:video').length)).toEqual([1, 4]);
   expect(seen().connections.ended).toEqual({ left: 3 });
 });
 
@@ -71,9 +71,9 @@ it('rejects unsupported requests and applies its error rate, with CORS headers t
     return `${status} ${headers.get('access-control-allow-origin')}`;
   };
   const causesOf = async (publish: unknown) => {
-    const crowd = await startParticipants({ whip: { url: `${url}/whip/a` }, publish });
-    await until('it has joined or failed', () => crowd.joined() + crowd.failures.length > 0);
-    return crowd.causes();
+    const participants = await startParticipants({ whip: { url: `${url}/whip/a` }, publish });
+    await until('it has joined or failed', () => participants.joined() + participants.failures.length > 0);
+    return participants.causes();
   };
   expect([await post('application/sdp'), await post('text/plain')]).toEqual(['400 *', '415 *']);
   expect(await causesOf({ audio: false, video: { codec: 'AV1' } })).toEqual(['status-422']);
