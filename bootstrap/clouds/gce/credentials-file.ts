@@ -115,7 +115,7 @@ function isKey(pem: string): boolean {
 async function exchangeToken(library: Library, file: CredentialsFile, path: string): Promise<Result<AccessToken>> {
   const deadline = AbortSignal.timeout(EXCHANGE_MS_MAX);
   const tooLate = new Promise<never>((_resolve, reject) => {
-    deadline.addEventListener('abort', () => reject(new Error(`no answer within ${EXCHANGE_MS_MAX / 1000} s`)));
+    deadline.addEventListener('abort', () => reject(new Error(`no response within ${EXCHANGE_MS_MAX / 1000} s`)));
   });
   try {
     return ok(await Promise.race([tokenOf(library, file, SCOPE), tooLate]));
@@ -130,7 +130,7 @@ async function exchangeToken(library: Library, file: CredentialsFile, path: stri
 }
 
 /** Matches the network errors of google-auth-library and fetch, and the timeout above. */
-const NETWORK_ERROR = /^request to|^fetch failed|^no answer|time(d )?out|aborted/;
+const NETWORK_ERROR = /^request to|^fetch failed|^no response|time(d )?out|aborted/;
 const NETWORK_HINT = "check this computer's network connection";
 
 async function tokenOf(library: Library, file: CredentialsFile, scope: string): Promise<AccessToken> {

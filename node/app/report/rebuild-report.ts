@@ -83,6 +83,11 @@ function decidedStart(folder: string): number | null {
 
 /** End message of a run whose coordinator was lost before it evaluated the run. */
 export const NOT_EVALUATED_MESSAGE = 'this run was never evaluated: its thresholds and planned load are unknown';
+/** The same message in summaries that releases d10c96f and 2615698b stored. */
+const RELEASED_NOT_EVALUATED_MESSAGE = 'nobody judged this run: thresholds and planned load are unknown here';
+
+export const isNotEvaluatedMessage = (endMessage: string): boolean =>
+  endMessage === NOT_EVALUATED_MESSAGE || endMessage === RELEASED_NOT_EVALUATED_MESSAGE;
 
 /** Only nodes that took part in a fault have a known name. */
 function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFacts[] {

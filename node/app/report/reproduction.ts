@@ -12,7 +12,7 @@ import { readStartRecord, rerunArgs, type StartRecord } from './start-record.ts'
 
 const HIDDEN = '...';
 const PUBLIC_FLAGS =
-  /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-share|machines-max|max-(cost|wall)|on-(node|coordinator)-loss|scout))$/;
+  /^(-n|--(nodes|workers|users|viewers|rate|for|on|mix|seed-on|spot-(percent|share)|machines-max|max-(cost|run-time|wall)|on-(node|coordinator)-loss|scout))$/;
 const NAMING_FLAGS = /^(-e|--(variable|tag|label|out))$/;
 const BARE_FLAGS = /^--reserve-addresses$/;
 /** Matches both name and value, because a bare number could be a PIN or a meeting ID. */

@@ -27,7 +27,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import { formatClock } from '../../stats/units.ts';
 import { finish, finishWithProblems } from '../finish.ts';
 import type { SourceFlags } from '../options/source-flags.ts';
-import { NOT_EVALUATED_MESSAGE } from './rebuild-report.ts';
+import { isNotEvaluatedMessage } from './rebuild-report.ts';
 import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
@@ -74,7 +74,7 @@ async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, ch
   if (startedWallMs === null || durationMs <= 0)
     return { source: sourceTitleOf(chosen), series: [], markers: [], missing: [gapOf('not queried: the run has no known start')] };
   const reading = await pullSource(chosen, { fromMs: startedWallMs, toMs: startedWallMs + durationMs }, components);
-  if (endMessage !== NOT_EVALUATED_MESSAGE) return reading;
+  if (!isNotEvaluatedMessage(endMessage)) return reading;
   const caveat = gapOf('its times count from when the run was submitted: add the delay until the load started to clockAhead');
   return { ...reading, missing: [...reading.missing, caveat] };
 }
