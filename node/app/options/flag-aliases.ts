@@ -7,8 +7,13 @@ import { type Command, Option } from 'commander';
 export const OLDER_FLAGS: ReadonlyMap<string, string> = new Map([
   ['--annotate', '--mark'],
   ['--max-run-time', '--max-wall'],
+  ['--non-voter', '--spare'],
   ['--permissions', '--rights'],
+  ['--revoke-all', '--forget'],
+  ['--run', '--of'],
   ['--spot-percent', '--spot-share'],
+  ['--ticket-ttl', '--valid'],
+  ['--watch-interruption', '--watch-notice'],
   ['--webcast-update-ms', '--webcast-news-ms'],
   ['QUILT_MAX_RUN_TIME', 'QUILT_MAX_WALL'],
 ]);

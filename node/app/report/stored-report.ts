@@ -111,7 +111,7 @@ async function rebuild(
 
 function chooseRun(address: string, runs: readonly string[], wanted: string | undefined): Result<string> {
   const shown = runs.slice(0, 20).join(', ');
-  const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `select one with --of: ${shown}`;
+  const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `select one with --run: ${shown}`;
   if (wanted !== undefined && !runs.includes(wanted))
     return fail({ code: 'QUILT_NO_RUN', message: `${address} holds no run ${wanted}`, hint });
   const chosen = wanted ?? runs[0];

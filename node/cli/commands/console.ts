@@ -10,6 +10,7 @@ import { type ControlTarget, findTarget, localTarget } from '../../app/control/c
 import { keyOption } from '../../app/control/send-command.ts';
 import { finish, finishWithProblems, listenArgument, runCommand } from '../../app/finish.ts';
 import { tlsOf } from '../../app/options/console-listen.ts';
+import { aliased } from '../../app/options/flag-aliases.ts';
 import { PathArgument } from '../../app/options/path-argument.ts';
 import { ok, type Problem } from '../../base/errors.ts';
 import { type RunningConsole, startConsole } from '../../console/console-server.ts';
@@ -112,7 +113,7 @@ export function command(): Command {
     .option('--share', 'also print a read-only link')
     .option('--token', 'print a read-only API token')
     .option('--operator-token', 'print an API token that can start and control runs')
-    .option('--forget', 'revoke all existing sessions, links and tokens')
+    .addOption(aliased(new Option('--revoke-all', 'revoke all existing sessions, links and tokens')))
     .option('--tls-cert <file>', 'TLS certificate, needed to listen on a non-loopback address')
     .option('--tls-key <file>', 'TLS private key')
     .option('--insecure', 'allow a non-loopback address without TLS')

@@ -16,6 +16,7 @@ import { ticketArgument } from '../../app/compose/parent-ticket.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from '../../app/finish.ts';
 import { type ArtifactFlags, artifactOptions, openChosenStore, storeProblems } from '../../app/options/artifact-store.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems, withConsoleDefault } from '../../app/options/console-flags.ts';
+import { aliased } from '../../app/options/flag-aliases.ts';
 import { labelOption, machineCores, usdArgument, workersFor, workersOption } from '../../app/options/node-options.ts';
 import { programVersion } from '../../app/program-version.ts';
 import { leaveOnSignals, leaveWithParent } from '../../app/signals.ts';
@@ -138,14 +139,16 @@ export function command(): Command {
     .option('--announce <multiaddr>', 'address to advertise to other nodes, e.g. a public IP address')
     .option('--extras <folder>', 'folder that the scenario uses as ./extras (set automatically by run and launch)')
     .addOption(
-      new Option(
-        '--watch-notice <provider>',
-        'hand over the load and leave on a spot interruption notice from this cloud provider; implies --spare',
+      aliased(
+        new Option(
+          '--watch-interruption <provider>',
+          'hand over the load and leave on a spot interruption notice from this cloud provider; implies --non-voter',
+        ),
       ).choices(NOTICE_PROVIDERS),
     )
     .option('--behind-nat', 'make only outbound connections; other nodes reach this one through the seeds')
     .option('--as-seed', 'join as another seed, which relays and is preferred as a voter but generates no load (see seed --seeds)')
-    .option('--spare', 'never choose this node as a voter, e.g. because its machine may disappear')
+    .addOption(aliased(new Option('--non-voter', 'never choose this node as a voter, e.g. because its machine may disappear')))
     .option('--usd-per-hour <usd>', 'hourly price of this machine, for the cost in the live view and the summary', usdArgument)
     .option('--usd-per-gb <usd>', 'price per GB of outbound traffic', usdArgument)
     .option('--paid-since <ms>', 'start of billing, as Unix time in milliseconds (default: now)', wholeNumber(0, Number.MAX_SAFE_INTEGER))

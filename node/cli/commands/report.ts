@@ -120,7 +120,7 @@ export function command(): Command {
     .addArgument(
       new PathArgument('[folder]', 'run folder, or an artifact store such as dir:PATH or s3://BUCKET/PREFIX (default: the latest run)'),
     )
-    .option('--of <run>', 'run to select if the artifact store holds several')
+    .addOption(aliased(new Option('--run <run>', 'run to select if the artifact store holds several')))
     .addOption(summaryModeOption())
     .option('--json', 'print the summary as JSON')
     .option('--timeline', 'print per-second metrics as JSON columns')

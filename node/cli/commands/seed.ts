@@ -4,7 +4,7 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { err, out } from '../../adapters/terminal.ts';
 import { openOutputs } from '../../app/compose/outputs.ts';
 import { makeSwarm } from '../../app/control/operator.ts';
@@ -14,6 +14,7 @@ import { runGateOf } from '../../app/history/run-gate.ts';
 import { openWorkingStore } from '../../app/options/artifact-store.ts';
 import { withConsoleDefault } from '../../app/options/console-flags.ts';
 import type { Extras } from '../../app/options/extras.ts';
+import { aliased } from '../../app/options/flag-aliases.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from '../../app/options/node-options.ts';
 import { addRunFlags, type RunFlags, startWith } from '../../app/options/run-flags.ts';
 import { coordinatorTimeoutOption, minNodesOption, resolveMinNodes, type SwarmFlags } from '../../app/options/swarm-options.ts';
@@ -128,7 +129,7 @@ export function command(): Command {
     .option('--listen <multiaddr>', 'address to listen on for other nodes', '/ip4/0.0.0.0/tcp/0')
     .option('--announce <multiaddr>', 'address to advertise in the ticket, e.g. a public IP address')
     .option('--data <folder>', 'data folder of this node')
-    .option('--valid <duration>', 'how long the ticket is valid (default: 24h)', durationArgument)
+    .addOption(aliased(new Option('--ticket-ttl <duration>', 'how long the ticket is valid (default: 24h)')).argParser(durationArgument))
     .addOption(joinWithinOption())
     .addOption(coordinatorTimeoutOption())
     .option('--scenario <file>', 'scenario to run when the expected nodes have joined')

@@ -126,6 +126,11 @@ it('the session placeholder gives the same plan hash under both names, and stays
 
 describe.each([
   ['report', '--annotate', ['1m=v2']],
+  ['report', '--run', ['r1']],
+  ['join', '--non-voter', []],
+  ['join', '--watch-interruption', ['aws']],
+  ['seed', '--ticket-ttl', ['1h']],
+  ['console', '--revoke-all', []],
   ['run', '--max-run-time', ['1m']],
   ['doctor', '--permissions', []],
   ['launch', '--spot-percent', ['30%']],
