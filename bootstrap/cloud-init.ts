@@ -50,7 +50,7 @@ export interface CommonBoot {
    * instance that has powered itself off, whose disk and address would still be billed.
    */
   readonly isDeletedByProvider?: boolean;
-  /** The node's `--label` values, such as region and vendor. */
+  /** The node's `--label` values, such as `region` and `vendor`. */
   readonly labels: Readonly<Record<string, string>>;
   /** Extra arguments for `join`, such as `--listen` and its value. */
   readonly joinFlags: readonly string[];
@@ -85,7 +85,7 @@ spread() {
   timeout --foreground -k 5 ${PEER_DOWNLOAD_S_MAX} python3 -I -B spread.py ${flags.map(shellQuote).join(' ')}
 }
 spread; code=$?
-if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else say "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
+if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; else log "no bundle from other machines (code $code)"; rm -f bundle.tar.gz; fi
 rm -f spread.py`;
 }
 
@@ -93,7 +93,7 @@ rm -f spread.py`;
 const announceSteps = ({ url, port }: NonNullable<DownloadBoot['announce']>): string => `announce=
 if fetch ${shellQuote(url)} address; then
   address=$(head -c 45 address)
-  case "$address" in '' | *[!0-9.]*) say "no address that others see: $address" ;; *) announce="--announce /ip4/$address/tcp/${port}" ;; esac
+  case "$address" in '' | *[!0-9.]*) log "invalid public address: $address" ;; *) announce="--announce /ip4/$address/tcp/${port}" ;; esac
 fi
 `;
 
@@ -112,17 +112,17 @@ while [ "$isFetched" = no ] && [ "$round" -le ${FETCH_ROUNDS} ]; do
     before=$(size)
     fetch "$url" bundle.tar.gz; code=$?
     if hasHash "$wanted" bundle.tar.gz; then isFetched=yes; break; fi
-    say "round $round: no bundle from \${url%%\\?*} (code $code)"
-    # A part is kept, and the next try goes on from there; what is complete and wrong, or grows no more, is not.
+    log "round $round: no bundle from \${url%%\\?*} (code $code)"
+    # Keep a partial download for the next attempt, unless it is complete but corrupt or has stopped growing.
     if [ "$code" = 0 ] || [ "$(size)" = "$before" ]; then rm -f bundle.tar.gz; fi
   done
   [ "$isFetched" = yes ] || sleep ${FETCH_PAUSE_S}
   round=$((round + 1))
 done
-if [ "$isFetched" = no ]; then say 'no source had the bundle with the hash of this run'; exit 1; fi`;
+if [ "$isFetched" = no ]; then log 'no source had the bundle with the hash of this run'; exit 1; fi`;
 
 const uploadSteps = (committee: CommitteeBoot): string => `${receiveSteps(committee)}
-hasHash "$wanted" bundle.tar.gz || { say 'the uploaded bundle does not have the hash of this run'; exit 1; }`;
+hasHash "$wanted" bundle.tar.gz || { log 'the uploaded bundle does not have the hash of this run'; exit 1; }`;
 
 /** Returns shell commands that run after the bundle is extracted. They may set $announce to arguments for `join`. */
 function beforeJoinSteps(init: BootInit): string {
@@ -130,8 +130,8 @@ function beforeJoinSteps(init: BootInit): string {
   return `rm -f bundle.tar.gz\n${init.announce === undefined ? 'announce=\n' : announceSteps(init.announce)}`;
 }
 
-const POWER_OFF = 'say "the end, exit $code: power off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
-const LEAVE_TO_PROVIDER = 'say "the end, exit $code: the launch or the vendor deletes this machine"; sync';
+const POWER_OFF = 'log "exit code $code: powering off"; sync; poweroff || shutdown -P now || systemctl poweroff --force';
+const LEAVE_TO_PROVIDER = 'log "exit code $code: the launcher or the provider deletes this instance"; sync';
 
 /**
  * Writes to the serial console, which the provider shows even if login is impossible. The write has a timeout because
@@ -149,19 +149,19 @@ folder=${shellQuote(folder)}
 mkdir -p "$folder" && cd "$folder" || { poweroff; exit 1; }
 folder=$PWD
 exec >>"$folder/boot.log" 2>&1
-tell() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
-say() { line="$(date -u +%FT%TZ) $*"; echo "$line"; tell "$line"; }
-# Ends the machine however this script ends: done, failed, or told to stop.
-leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || tell "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
+toConsole() { ${isCloudInstance ? WRITE_TO_CONSOLE : ':'}; }
+log() { line="$(date -u +%FT%TZ) $*"; echo "$line"; toConsole "$line"; }
+# Shuts the instance down however this script ends: success, failure or signal.
+leave() { code=$?; trap - EXIT; [ "$code" = 0 ] || toConsole "$(tail -n ${LAST_LINES} "$folder/boot.log")"; ${isDeletedByProvider ? LEAVE_TO_PROVIDER : POWER_OFF}; exit "$code"; }
 trap leave EXIT
 trap 'exit 143' TERM INT HUP
 wanted=${shellQuote(bundleSha256)}
 hasHash() { [ -f "$2" ] && echo "$1  $2" | sha256sum --check --status; }
 ${'committee' in init ? uploadSteps(init.committee) : downloadSteps(init)}
-say 'bundle fetched, hash as ordered'
-tar -xzf bundle.tar.gz || { say 'the bundle cannot be unpacked'; exit 1; }
+log 'bundle downloaded and verified'
+tar -xzf bundle.tar.gz || { log 'cannot extract the bundle'; exit 1; }
 ulimit -n 1048576 2>/dev/null || ulimit -n "$(ulimit -H -n)"
-${beforeJoinSteps(init)}say 'joining'
+${beforeJoinSteps(init)}log 'joining'
 ./runtime/node dist/quilt-swarm.mjs join @ticket --data "$folder/data" ${flags.map(shellQuote).join(' ')} $announce &
 node=$!
 trap 'kill -TERM "$node"; wait "$node"; exit 143' TERM INT HUP

@@ -252,7 +252,7 @@ export interface CloudType {
   readonly accountVariables?: readonly string[];
   /** Environment variables that name the user's default region. `doctor` checks the first that is set. */
   readonly regionVariables?: readonly string[];
-  /** Fails if credentials or settings are missing. The Problem names them and says where they are read from. */
+  /** Fails if credentials or settings are missing. The Problem names them and states where they are read from. */
   create(components: CloudComponents): Promise<Result<Cloud>>;
 }
 

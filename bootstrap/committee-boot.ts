@@ -52,11 +52,11 @@ socketserver.ThreadingTCPServer((sys.argv[1], int(sys.argv[2])), Receiver).serve
 export const receiveSteps = ({ uploadKey, host, port, waitS }: CommitteeBoot): string => `printf %s ${shellJoin(uploadKey)} >${key}
 cat >receive.py <<'END'
 ${RECEIVER}END
-say 'waiting for the launcher on port ${port}'
+log 'waiting for the launcher on port ${port}'
 timeout --foreground -k 5 ${waitS} python3 -I -B receive.py ${shellJoin(host)} ${port} &
 receiver=$!
 trap 'kill -TERM "$receiver"; exit 143' TERM INT HUP
-wait "$receiver" || { say "the launcher did not upload the program (code $?)"; exit 1; }
+wait "$receiver" || { log "the launcher did not upload the program (code $?)"; exit 1; }
 trap 'exit 143' TERM INT HUP`;
 
 /**

@@ -2,7 +2,7 @@
 
 It is written in Python because the instance has no Node yet, whereas cloud-init guarantees Python 3.8 or newer with its standard library.
 The boot script downloads this file from the seed and verifies its hash. The hash of the block list is also in the user data, so every
-block is verified and neither peers nor the network need to be trusted. The seed's tracker (bundle-tracker.ts) reports which peer has
+block is verified and neither peers nor the network need to be trusted. The seed's tracker (bundle/tracker.ts) reports which peer has
 which block, and which blocks to download from the seed.
 
 Exits with 0, releasing the port, when the file is complete and no peer needs this copy. Exits with 1 if the download stalls; the boot

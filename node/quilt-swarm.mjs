@@ -137,8 +137,8 @@ if (!useBundle && !hasSources) {
 } else {
   const runtimePath = launchedBy === undefined ? findRuntime() : undefined;
   if (runtimePath === undefined) {
-    const remedy = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or reinstall quilt-swarm with its optional dependencies';
-    giveUp(`needs Node ${runtimeMajorMin} or newer (this is ${process.version}), and the bundled runtime is not installed: ${remedy}`);
+    const hint = hasSources ? `run npm ci in ${rootPath}` : 'install Node 24, or reinstall quilt-swarm with its optional dependencies';
+    giveUp(`needs Node ${runtimeMajorMin} or newer (this is ${process.version}), and the bundled runtime is not installed: ${hint}`);
   } else {
     runOn(runtimePath);
   }

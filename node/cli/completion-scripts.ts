@@ -110,14 +110,14 @@ function zsh(commandSpecs: readonly CommandSpec[]): string {
 # zsh completion of quilt-swarm, made by: quilt-swarm completion zsh
 _quilt_swarm() {
   if ((CURRENT == 2)); then
-    local -a verbs=(${commandSpecs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
-    _describe verb verbs
+    local -a subcommands=(${commandSpecs.map(({ name, about }) => quoted(`${name}:${zshText(about)}`)).join(' ')})
+    _describe command subcommands
     return
   fi
-  local verb=$words[2]
+  local subcommand=$words[2]
   shift words
   ((CURRENT--))
-  case $verb in
+  case $subcommand in
 ${cases.join('\n')}
   esac
 }

@@ -48,7 +48,7 @@ export const canElectSuccessor = ({ chain }: NodeState): boolean => [...chain.ro
 /** Faults end this long after the last acknowledged status report, regardless of the length of the owner lease. */
 const FAULT_LEASE_MS = 5500;
 
-/** On the coordinator: returns whether a node has been silent for so long that it would reject a fault. */
+/** On the coordinator: returns whether a node has been silent long enough to reject a fault. */
 export const hasLostFaultLease = ({ config, leader, nowMs }: NodeState, node: NodeId): boolean =>
   leader !== null && node !== config.self && nowMs - (leader.grantedMs.get(node) ?? leader.sinceMs) > FAULT_LEASE_MS;
 

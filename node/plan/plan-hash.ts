@@ -38,7 +38,7 @@ const RELEASED_PHRASES: readonly (readonly [RegExp, string])[] = [
   [/^alternately (.*? up),/, '$1 in turns,'],
   [/^a memory leak of (\S+ \w+)/, '$1 of memory leak away'],
   [/ is full except for /, ' is full but for '],
-  [/ is paused$/, ' stands still'],
+  [/ is paused$/, ' stands still'], // released wording
   [/ and restarted$/, ', and started again'],
   [/ is limited to (.*?) per second on the disk /, ' gets $1 a second from the disk '],
   [/including ssh/, 'ssh too'],

@@ -84,7 +84,7 @@ export interface ValidGroup {
   readonly gracefulStopMs: number;
   /** Declared cost of one active endpoint, thousandths of a core. */
   readonly costMillicores: number;
-  /** Declared bits per second that one active endpoint sends. Null if its type cannot tell. */
+  /** Declared bits per second that one active endpoint sends. Null if its type has no estimate. */
   readonly uplinkBps: number | null;
   /** Null if there are too few to need counting. */
   readonly connections: HeldConnections | null;

@@ -1,5 +1,5 @@
 // The runtime's dependencies as small interfaces: clock, mesh, store, log and worker processes. The commands construct
-// the real ones (commands/compose.ts) and inject them, so this layer imports no adapter and its tests use plain
+// the real ones (app/compose/) and inject them, so this layer imports no adapter and its tests use plain
 // objects. The interfaces mirror those in node/adapters, which document their guarantees.
 
 import type { Result } from '../base/errors.ts';

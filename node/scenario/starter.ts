@@ -206,7 +206,7 @@ groups:
       shape:
         - { step: 100%, for: 37s }
     behavior:
-      whip:                    # or janus, livekit, or custom for your own signalling
+      whip:                    # or janus, livekit, or custom for your own signaling
         url: \${targets.api}/whip/stage-\${meeting.index}
         # token: secret
       publish: camera-360p     # audio, talker, camera-720p, camera-720p-simulcast, screen
@@ -324,11 +324,11 @@ groups:
         - |
           import json, os, select, sys, time, urllib.request
 
-          def say(**message):
+          def send(**message):
               print(json.dumps(message), flush=True)
 
           url, running, rest = '', set(), b''
-          say(type='ready')
+          send(type='ready')
           while True:
               if select.select([0], [], [], 1)[0]:
                   chunk = os.read(0, 65536)
@@ -340,19 +340,19 @@ groups:
                           url = message['settings']['url']
                       elif message['type'] == 'start':
                           running.add(message['endpoint'])
-                          say(type='joined', endpoint=message['endpoint'])
+                          send(type='joined', endpoint=message['endpoint'])
                       elif message['type'] == 'stop':
                           running.discard(message['endpoint'])
-                          say(type='done', endpoint=message['endpoint'])
+                          send(type='done', endpoint=message['endpoint'])
                       elif message['type'] == 'exit':
                           sys.exit()
               for endpoint in running:
                   began = time.monotonic()
                   try:
                       urllib.request.urlopen(url, timeout=5).read()
-                      say(type='sample', metric='call_duration', value=(time.monotonic() - began) * 1000, endpoint=endpoint)
+                      send(type='sample', metric='call_duration', value=(time.monotonic() - began) * 1000, endpoint=endpoint)
                   except OSError as error:
-                      say(type='error', side='target', cause='call-failed', example=str(error), endpoint=endpoint)
+                      send(type='error', side='target', cause='call-failed', example=str(error), endpoint=endpoint)
 `,
 };
 

@@ -1,6 +1,6 @@
 // The checks of `doctor --cloud aws` for one region, none of which creates a resource: reachability, credentials,
 // permissions (dry runs of writes, real calls for reads), the default VPC and the Elastic IP quota. Termination cannot
-// be dry-run without an instance, and the EC2 API does not report the vCPU quota; the findings say so.
+// be dry-run without an instance, and the EC2 API does not report the vCPU quota; the findings state this.
 
 import type { CloudFinding, CloudLaunchRequest } from '../../cloud.ts';
 import type { CallEc2, Ec2Result } from './calls.ts';

@@ -1,4 +1,4 @@
-// Holds the credentials that requests are signed with. The AWS SDK caches credentials for the life of the process, but
+// Holds the credentials that requests are signed with. The AWS SDK caches credentials for the lifetime of the process, but
 // users and CI rotate them, even during a run whose instances must still be terminated. When EC2 rejects the
 // credentials, they are reloaded, and the call is retried only if they changed. One login serves all regions, because
 // an MFA code is valid only once.

@@ -23,7 +23,7 @@ export const instanceFolderName = ({ runId, orderId }: Pick<SshInstanceTags, 'ru
  * Shared shell functions. They read fields 3, 5 and 22 of stat (proc(5)), counted after the parenthesized name, which
  * may contain any character. A zombie counts as dead.
  */
-const SHELL_PRELUDE = `answer() { echo "${OUTPUT_PREFIX}$*"; }
+const SHELL_PRELUDE = `reply() { echo "${OUTPUT_PREFIX}$*"; }
 read -r boot </proc/sys/kernel/random/boot_id
 ticks() { line=; { read -r line <"/proc/$1/stat"; } 2>/dev/null; set -- \${line##*) }; [ "\${1:-Z}" = Z ] || echo "\${20}"; }
 inGroup() {
@@ -99,8 +99,8 @@ export function startInstanceScript(folder: string, marks: SshInstanceTags, user
   const bins = Object.entries(MOCK_COMMANDS).map(([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`);
   return `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
-  if [ -d ${folderName} ]; then if isAlive ${folderName}; then answer running; else answer gone; fi; return 0; fi
-  for other in */; do if [ -d "$other" ] && isAlive "$other"; then answer busy "\${other%/}"; return 0; fi; done
+  if [ -d ${folderName} ]; then if isAlive ${folderName}; then reply running; else reply gone; fi; return 0; fi
+  for other in */; do if [ -d "$other" ] && isAlive "$other"; then reply busy "\${other%/}"; return 0; fi; done
   mkdir ${folderName} ${folderName}/bin && cd ${folderName} || exit 73
   ${bins.join('\n  ')}
   chmod 700 bin/*
@@ -111,7 +111,7 @@ export function startInstanceScript(folder: string, marks: SshInstanceTags, user
   env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done
-  if isAlive .; then answer started; else answer failed "$(tail -n 1 output.log)"; fi
+  if isAlive .; then reply started; else reply failed "$(tail -n 1 output.log)"; fi
 }
 main
 `;
@@ -124,7 +124,7 @@ export const listInstancesScript = (folder: string): string => `${SHELL_PRELUDE}
     each=\${each%/}
     { read -r expires type <"$each/marks"; } 2>/dev/null || continue
     if isAlive "$each"; then state=running; else state=gone; fi
-    answer "\${each%%.*}" "\${each#*.}" "$expires" "$type" "$state"
+    reply "\${each%%.*}" "\${each#*.}" "$expires" "$type" "$state"
   done
 }
 main
@@ -145,7 +145,7 @@ export const terminateInstancesScript = (folder: string, runId: string, marks: r
     while isAlive "$each" && [ "$tries" -lt 50 ]; do sleep 0.2; tries=$((tries + 1)); done
     if isAlive "$each"; then kill -9 "-$group"; sleep 0.2; fi
     if isAlive "$each"; then sleep 3; fi
-    if isAlive "$each"; then answer left "$each"; fi
+    if isAlive "$each"; then reply left "$each"; fi
   done
   for each in ${runId}.*; do if [ -d "$each" ] && ! isAlive "$each"; then rm -rf "$each"; fi; done
 }

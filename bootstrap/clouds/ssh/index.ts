@@ -65,16 +65,16 @@ export function createSshCloud(inventory: Inventory, call: Call): Cloud {
       const mine = ids.filter((id) => id.slice(id.indexOf('/') + 1).startsWith(`${runId}.`));
       const results = await mapConcurrently(hostsOf(region), async (host) => {
         const marks = mine.filter((id) => id.startsWith(`${host.name}/`)).map((id) => id.slice(host.name.length + 1));
-        return { host, marks, answer: await call(host, terminateInstancesScript(host.folder, runId, marks.filter(isFolderName))) };
+        return { host, marks, result: await call(host, terminateInstancesScript(host.folder, runId, marks.filter(isFolderName))) };
       });
       const left = (name: string, { lines, error }: HostResult, mark: string): boolean => error !== null || lines.includes(`left ${mark}`);
       return {
-        terminated: results.flatMap(({ host, marks, answer }) =>
-          marks.filter((mark) => !left(host.name, answer, mark)).map((mark) => `${host.name}/${mark}`),
+        terminated: results.flatMap(({ host, marks, result }) =>
+          marks.filter((mark) => !left(host.name, result, mark)).map((mark) => `${host.name}/${mark}`),
         ),
-        errors: results.flatMap(({ host, answer }) => [
-          ...(answer.error === null ? [] : [answer.error]),
-          ...answer.lines.map((line) => notTerminated(host, line)),
+        errors: results.flatMap(({ host, result }) => [
+          ...(result.error === null ? [] : [result.error]),
+          ...result.lines.map((line) => notTerminated(host, line)),
         ]),
       };
     },

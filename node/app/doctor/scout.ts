@@ -35,8 +35,8 @@ const METERS: readonly (readonly [name: string, start: string, without: string])
 ];
 
 async function examineMeters(file: ScoutFile) {
-  const complaints: string[] = [];
-  const opened = openHostMeters({ file, labels: {}, reportError: (sentence) => complaints.push(sentence) });
+  const errors: string[] = [];
+  const opened = openHostMeters({ file, labels: {}, reportError: (sentence) => errors.push(sentence) });
   opened.take(MEASURE_MS);
   await Promise.all([opened.settled(), wait(createRuntimeClock(monotonicNowMs, wallNowMs), MEASURE_MS)]);
   const series = opened.take(MEASURE_MS);
@@ -46,7 +46,7 @@ async function examineMeters(file: ScoutFile) {
     const found = series.filter(({ metric }) => metric.startsWith(start));
     return { name, parts: found.flatMap(({ tags }) => Object.values(tags)), lacks: found.length === 0 ? without : null };
   });
-  return { meters, complaints, seriesCount: series.length };
+  return { meters, errors, seriesCount: series.length };
 }
 
 async function examineFaults(allowed: ScoutFile['allow']['faults'] | null): Promise<FaultFinding[]> {
@@ -68,15 +68,16 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   const host = readScoutHost(path);
   if (!host.ok) return finishWithProblems(host.problems);
   const { labels, allow } = host.value;
-  const { meters, complaints, seriesCount } = await examineMeters(host.value);
+  const { meters, errors, seriesCount } = await examineMeters(host.value);
   const faults = await examineFaults(path === undefined ? null : allow.faults);
   const broken = faults.filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null).map(({ type }) => type);
   if (broken.length > 0) finish('internalFault');
-  if (isJson) return out(JSON.stringify({ ready: broken.length === 0, labels, meters, complaints, seriesCount, faults }, null, 2));
+  const report = { ready: broken.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // released wording
+  if (isJson) return out(JSON.stringify(report, null, 2));
 
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);
   for (const { name, parts, lacks } of meters) row(lacks === null ? 'ok' : 'missing', name, lacks ?? parts.join(', '));
-  for (const complaint of complaints) row('missing', complaint, '');
+  for (const error of errors) row('missing', error, '');
   print();
   for (const { type, summary, isAllowed, lacks } of faults) {
     if (isAllowed === false) row('denied', type, 'not in allow.faults');
@@ -84,5 +85,5 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   }
   print();
   if (broken.length > 0) print(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
-  else print(`ready for a scout, with ${seriesCount} series${complaints.length === 0 ? '' : ', except for those missing above'}`);
+  else print(`ready for a scout, with ${seriesCount} series${errors.length === 0 ? '' : ', except for those missing above'}`);
 }

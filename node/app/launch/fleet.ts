@@ -35,7 +35,7 @@ interface LaunchInstancesOptions extends FleetOptions {
   readonly launching: LaunchInterrupts;
 }
 
-/** Creates instances. After a failure, all instances of the run have been terminated, or a problem says what is left. */
+/** Creates instances. After a failure, all instances of the run have been terminated, or a problem lists what remains. */
 async function launchInstances(
   fleet: FleetComponents,
   { parts, instancesMin, launching, ...options }: LaunchInstancesOptions,

@@ -1,5 +1,5 @@
 // Selects the instances of a launch: those in --on, or the cheapest mix that can generate the load in the --mix
-// regions, found by an integer program over the price tables (bootstrap/cheapest-mix.ts). Groups with a vendor or
+// regions, found by an integer program over the price tables (bootstrap/cheapest-mix.ts). Groups with a `vendor` or
 // region constraint get capacity there. The choice is printed as equivalent --on flags, so that it can be repeated or
 // edited.
 

@@ -12,7 +12,7 @@ export interface HostPlatform {
   readonly arch: string;
 }
 
-/** Providers say amd64 for Node's x64. */
+/** Providers write amd64 for Node's x64. */
 const providerArchName = (arch: string): string => (arch === 'x64' ? 'amd64' : arch);
 
 const otherSystem = (platform: string): Problem => ({

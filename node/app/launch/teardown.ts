@@ -1,7 +1,7 @@
 // The launcher's side of the teardown (bootstrap/fleet-teardown.ts). After a run, instances get some time to upload
 // their artifacts and shut down on their own. "Stop now" skips that wait, because a canceled CI job is killed seconds
-// later and whatever remains is billed. An unresponsive provider is retried until the user gives up, who is then told
-// what may remain.
+// later and whatever remains is billed. An unresponsive provider is retried until the user gives up. The launcher then
+// lists what may remain.
 
 import type { PendingLaunch } from '../../../bootstrap/fleet.ts';
 import type { FleetComponents, FleetRecord } from '../../../bootstrap/fleet-record.ts';
@@ -89,7 +89,7 @@ export const terminateAndRethrow =
   };
 
 /**
- * A passing run exits as a failed teardown if billed resources may remain, so that callers who only read the exit code
+ * A passing run exits as a failed teardown if billed resources may remain, so that callers that only read the exit code
  * notice. A failed run keeps its code.
  */
 export const exitAfterTeardown = (exit: ExitName, left: readonly Problem[]): ExitName =>

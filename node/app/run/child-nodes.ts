@@ -1,5 +1,5 @@
 // Runs the other nodes of a local swarm as `quilt-swarm join` or `scout` child processes. They read the ticket from
-// standard input (app/compose/parent-ticket.ts), which stays open while this process lives. Its closing signals that `run` has
+// standard input (app/compose/parent-ticket.ts), which stays open while this process runs. Its closing signals that `run` has
 // exited, even after kill -9.
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -5,7 +5,7 @@ import type { ZodType, z } from 'zod';
 import { nearest, suggestion } from '../suggest.ts';
 import { standardKey } from './key-aliases.ts';
 
-/** A problem that has no position in the file yet. `part` tells whether the key or the value is wrong. */
+/** A problem that has no position in the file yet. `part` indicates whether the key or the value is wrong. */
 export interface ScenarioFinding {
   readonly path: readonly PropertyKey[];
   readonly part: 'key' | 'value';

@@ -1,5 +1,5 @@
 // `quilt-swarm logs NODE`: prints the last lines of a node's log, fetched through any node of its swarm. --follow polls
-// for more. If the node no longer responds, the error message says where the log is on its machine.
+// for more. If the node no longer responds, the error message states where the log is on its machine.
 
 import { Command } from 'commander';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';

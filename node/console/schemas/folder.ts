@@ -237,7 +237,7 @@ export const startedRunSchema = named(
   z.strictObject({
     isRunning: flag('Whether the process is running.'),
     run: nullable(runRowSchema),
-    complaint: nullable(text('For operators: the error output of a process that ended without a report. Otherwise null.')),
+    complaint: nullable(text('For operators: the error output of a process that ended without a report. Otherwise null.')), // released wording
   }),
 );
 

@@ -103,7 +103,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     if (polling !== null || isClosed || pauseMs() === null) return;
     const news = startedFeed.next();
     if (news !== null) audience.sendToOperators(news);
-    const cancelSlow = after(SLOW_MS, () => poller.sayAway('the swarm is slow to respond'));
+    const cancelSlow = after(SLOW_MS, () => poller.reportUnavailable('the swarm is slow to respond'));
     polling = poller.ask().finally(() => {
       polling = null;
       cancelSlow();
@@ -125,9 +125,9 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
       return stop;
     },
     restart() {
-      poller.beginAnew();
+      poller.restart();
       // Notify pages immediately, or they would show the previous run until the new one responds.
-      if (source() === null) poller.sayAway(init.waiting());
+      if (source() === null) poller.reportUnavailable(init.waiting());
     },
     async finish() {
       isClosed = true;
@@ -311,9 +311,9 @@ function createPoller({ source, waiting, started, wallNowMs }: FeedInit, known: 
 
   return {
     audience,
-    beginAnew: reset,
+    restart: reset,
     turnToNewest: followNewest,
-    sayAway: reportUnreachable,
+    reportUnavailable: reportUnreachable,
     isNearEnd,
     away: () => away,
     awayLooks: () => failedPolls,

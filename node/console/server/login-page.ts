@@ -13,8 +13,8 @@ export const loginPage = (nextLink: string): string => `<!doctype html>
 <h1>quilt-swarm</h1>
 <form id="login">
 <p><label for="code">Code from the terminal</label></p>
-<p><input id="code" name="code" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="answer" autofocus required> <button>Log in</button></p>
-<p id="answer" role="status"></p>
+<p><input id="code" name="code" autocomplete="off" autocapitalize="none" spellcheck="false" aria-describedby="message" autofocus required> <button>Log in</button></p>
+<p id="message" role="status"></p>
 </form>
 <p class="next">A link from the terminal works once and expires in ten minutes. ${escaped(nextLink)}</p>
 <noscript><p>The console needs JavaScript.</p></noscript>
@@ -30,14 +30,14 @@ h1 { font-size: 20px; }
 input, button { box-sizing: border-box; width: 100%; min-height: 44px; padding: 8px 12px; border: 1px solid light-dark(#7d8694, #6b7585); border-radius: 6px; font: inherit; }
 button { margin-top: 12px; border-color: transparent; background: light-dark(#4059d8, #6f86f7); color: light-dark(#fff, #0c1020); cursor: pointer; }
 :focus-visible { outline: 2px solid light-dark(#4059d8, #6f86f7); outline-offset: 2px; }
-#answer { min-height: 1.5em; margin-bottom: 8px; font-weight: 600; overflow-wrap: anywhere; }
+#message { min-height: 1.5em; margin-bottom: 8px; font-weight: 600; overflow-wrap: anywhere; }
 .next { margin: 0; overflow-wrap: anywhere; }
 `;
 
-export const LOGIN_SCRIPT = `const answer = document.querySelector('#answer');
+export const LOGIN_SCRIPT = `const output = document.querySelector('#message');
 const field = document.querySelector('#code');
 async function login(code) {
-  answer.textContent = 'One moment';
+  output.textContent = 'One moment';
   const headers = { 'content-type': 'application/json' };
   try {
     const reply = await fetch('/api/v1/login', { method: 'POST', headers, body: JSON.stringify({ code }) });
@@ -45,9 +45,9 @@ async function login(code) {
     const { code: why, message, hint } = await reply.json();
     // The page already explains how to get a new link.
     const text = why === 'QUILT_CONSOLE_CODE' || !hint ? message : message + ': ' + hint;
-    answer.textContent = text.charAt(0).toUpperCase() + text.slice(1);
+    output.textContent = text.charAt(0).toUpperCase() + text.slice(1);
   } catch {
-    answer.textContent = 'The console does not respond.';
+    output.textContent = 'The console does not respond.';
   }
 }
 document.querySelector('#login').addEventListener('submit', (event) => {

@@ -64,14 +64,14 @@ export function errorStatusesOf({ role, params, query, body, errorStatuses = [],
     500,
     ...(hasInput ? ([400] as const) : []),
     ...(body === undefined ? [] : ([413, 415] as const)),
-    ...(role === 'anybody' ? [] : ([401] as const)),
+    ...(role === 'anonymous' ? [] : ([401] as const)),
     ...(perMinuteMax === undefined ? [] : ([429] as const)),
   ];
   return [...new Set(all)].sort((a, b) => a - b);
 }
 
 const ROLE_DESCRIPTIONS = {
-  anybody: 'Requires no authentication.',
+  anonymous: 'Requires no authentication.',
   reader: 'Requires a session or token, which may be read-only.',
   operator: 'Requires an operator session or token.',
 } as const;
@@ -84,7 +84,7 @@ function operationOf(row: ApiRoute): Json {
     operationId: operationId(method, path),
     summary,
     description: ROLE_DESCRIPTIONS[role],
-    ...(role === 'anybody' ? { security: [] } : {}),
+    ...(role === 'anonymous' ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: { required: true, content: { 'application/json': { schema: referTo(body) } } } }),
     responses: {

@@ -57,7 +57,7 @@ interface RouteMetadata {
   readonly method: 'get' | 'post' | 'put' | 'delete';
   /** Path parameters are written as {name}. */
   readonly path: `/api/v1/${string}`;
-  readonly role: ConsoleRole | 'anybody';
+  readonly role: ConsoleRole | 'anonymous';
   readonly summary: string;
   /** Error statuses in addition to those implied by the role and the request schemas. */
   readonly errorStatuses?: readonly ErrorStatus[];
@@ -145,7 +145,7 @@ export function registerRoutes(app: FastifyInstance, rows: readonly ApiRoute[], 
       method: row.method.toUpperCase(),
       url: row.path.replaceAll(/\{(\w+)\}/g, ':$1'),
       // Authorize before the body is read, so that validation errors reveal nothing to unauthorized clients.
-      onRequest: row.role === 'anybody' ? [] : [guards[row.role]],
+      onRequest: row.role === 'anonymous' ? [] : [guards[row.role]],
       ...(row.bodyBytesMax === undefined ? {} : { bodyLimit: row.bodyBytesMax }),
       ...(row.perMinuteMax === undefined ? {} : { config: { rateLimit: { max: row.perMinuteMax, timeWindow: 60_000 } } }),
       handler: async (request, reply) => {

@@ -40,7 +40,7 @@ const sessionRoutes: readonly ApiRoute[] = [
   route({
     method: 'post',
     path: '/api/v1/login',
-    role: 'anybody',
+    role: 'anonymous',
     errorStatuses: [401],
     perMinuteMax: LOGINS_PER_MINUTE,
     summary: 'exchanges a login code from the terminal for a session cookie',

@@ -84,7 +84,7 @@ export class BrowserEndpoint implements Endpoint {
     session.on('requestfailed', (request) => observer.requestFailed(request));
     session.on('weberror', (thrown) => observer.reportError('target', 'page-error', firstLineOf(thrown.error())));
     session.on('close', () => this.#failAsGeneratorError('browser-crashed', 'Chromium exited during a session'));
-    await session.exposeFunction('quiltTell', (message: unknown) => observer.handleMessage(message));
+    await session.exposeFunction('quiltReport', (message: unknown) => observer.handleMessage(message));
     await session.addInitScript(pageScript(admitTarget.patterns ?? [], options.timeout));
     const page = await session.newPage();
     page.on('crash', () =>

@@ -59,7 +59,7 @@ export interface PageWindow {
   RTCPeerConnection: { new (configuration?: PageRtcConfiguration): PagePeerConnection; readonly prototype: PagePeerConnection };
   webkitRTCPeerConnection: unknown;
   /** Sends a message to the worker. */
-  quiltTell(message: { readonly what: PageMessage['what']; readonly [field: string]: unknown }): Promise<void>;
+  quiltReport(message: { readonly what: PageMessage['what']; readonly [field: string]: unknown }): Promise<void>;
   /** Sends all data that has not been reported yet. */
   quiltFlush(): Promise<unknown>;
 }

@@ -14,7 +14,7 @@ import type {
 /** Reports each Web Vital whenever it changes. */
 function watchVitals(window: PageWindow): void {
   if (window.top !== window || !window.location.protocol.startsWith('http')) return;
-  const notify = (name: string, value = 0): unknown => window.quiltTell({ what: 'vital', name, value });
+  const notify = (name: string, value = 0): unknown => window.quiltReport({ what: 'vital', name, value });
   const observe = (type: string, take: (entry: PagePerformanceEntry) => void): void =>
     new window.PerformanceObserver((list) => list.getEntries().forEach(take)).observe({ type, buffered: true, durationThreshold: 16 });
   notify('ttfb', window.performance.getEntriesByType('navigation')[0]?.responseStart);
@@ -44,7 +44,7 @@ function guardPeers(window: PageWindow, patterns: readonly RegExp[]): Guard {
   const hasAllowedCandidate = new WeakMap<PagePeerConnection, boolean>();
   const admits = (hostPort: string): boolean => {
     const isTarget = patterns.some((pattern) => pattern.test(hostPort.toLowerCase()));
-    if (!isTarget) void window.quiltTell({ what: 'refused', hostPort });
+    if (!isTarget) void window.quiltReport({ what: 'refused', hostPort });
     return isTarget;
   };
   const admitsServer = (url: string): boolean => {
@@ -86,9 +86,9 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Gu
   let hasFailed = false;
   const reach = (phase: string): void => {
     for (const name of pendingPhases.splice(0, pendingPhases.indexOf(phase) + 1)) {
-      void window.quiltTell({ what: 'phase', name, ms: clock.now() - lastMs });
+      void window.quiltReport({ what: 'phase', name, ms: clock.now() - lastMs });
       lastMs = clock.now();
-      if (name === 'dtls') void window.quiltTell({ what: 'phase', name: 'join', ms: lastMs - madeMs });
+      if (name === 'dtls') void window.quiltReport({ what: 'phase', name: 'join', ms: lastMs - madeMs });
       // Without candidates, Chromium waits forever.
       if (name === 'signalling') setTimeout(() => pendingPhases.length > 0 && fail(), timeoutMs);
     }
@@ -98,7 +98,7 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Gu
     hasFailed = true;
     const iceCause = guard.isShutOut(connection) ? 'target-refused' : 'ice-failed';
     const cause = pendingPhases.includes('ice') ? iceCause : pendingPhases.includes('dtls') ? 'dtls-failed' : 'consent-expired';
-    void window.quiltTell({ what: 'failed', cause });
+    void window.quiltReport({ what: 'failed', cause });
   };
   connection.addEventListener('signalingstatechange', () => connection.signalingState === 'stable' && reach('signalling'));
   connection.addEventListener('iceconnectionstatechange', () => connection.iceConnectionState === 'connected' && reach('ice'));
@@ -126,8 +126,8 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
     const track = tracks.get(trackIdentifier);
     if (type !== 'inbound-rtp' || !packetsReceived || track === undefined || track.flowsSinceMs !== undefined) return;
     const ms = clock.now() - track.dueMs;
-    if (!track.hasPacket) void window.quiltTell({ what: 'first-packet', media: kind, ms });
-    if (framesDecoded) void window.quiltTell({ what: 'phase', name: 'first_key_frame', ms });
+    if (!track.hasPacket) void window.quiltReport({ what: 'first-packet', media: kind, ms });
+    if (framesDecoded) void window.quiltReport({ what: 'phase', name: 'first_key_frame', ms });
     // Video that arrives but is never decoded counts as frozen.
     if (framesDecoded || kind === 'audio' || (track.hasPacket && ms > EAGER_MS)) track.flowsSinceMs = clock.now();
     track.hasPacket = true;
@@ -147,14 +147,14 @@ function watchStreams(window: PageWindow, connection: PagePeerConnection, id: st
         return { ...stats, codec: report.get(stats.codecId)?.mimeType?.split('/')[1], publisher, flowingMs: reportedMs - flowsSinceMs };
       });
     const rttS = pairOf(report)?.currentRoundTripTime;
-    await window.quiltTell({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
+    await window.quiltReport({ what: 'stats', connection: id, rttMs: rttS === undefined ? null : 1000 * rttS, streams });
   };
   const watch = async (): Promise<void> => {
     isBegun = true;
     reportedMs = clock.now();
     for (const track of tracks.values()) track.dueMs = reportedMs;
     const report = await connection.getStats();
-    void window.quiltTell({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
+    void window.quiltReport({ what: 'path', kind: report.get(pairOf(report)?.localCandidateId)?.candidateType });
     while (connection.signalingState !== 'closed') {
       const isEager = [...tracks.values()].some(({ dueMs, flowsSinceMs }) => flowsSinceMs === undefined && clock.now() < dueMs + EAGER_MS);
       if (clock.now() >= reportedMs + INTERVAL_MS) await notify();

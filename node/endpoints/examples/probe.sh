@@ -1,24 +1,24 @@
 #!/bin/sh
-# An endpoint type in POSIX shell for quilt-swarm's `exec`: asks a URL with curl once a second and reports how long it took.
-# One endpoint a process (endpointsPerProcess: 1, the default), so the endpoint's number is always 0.
+# An endpoint type in POSIX shell for quilt-swarm's `exec`: requests a URL with curl once per second and reports the duration.
+# One endpoint per process (endpointsPerProcess: 1, the default), so the endpoint's number is always 0.
 # The URL is the first argument. Metrics to declare: probe_ms (trend, ms), probe_ok (rate, percent).
-# There is no JSON parser in a shell, but each line comes alone and its type is in it, so matching the text is enough.
+# The shell has no JSON parser, but each message is one line that contains its type, so matching the text is enough.
 
 url=$1
 running=
 
-say() { printf '%s\n' "$1"; }
+send() { printf '%s\n' "$1"; }
 
 probe_forever() {
-  say '{"type":"joined","endpoint":0}'
+  send '{"type":"joined","endpoint":0}'
   while :; do
-    # curl gives seconds; the metric is in ms.
+    # curl reports seconds; the metric is in ms.
     if seconds=$(curl -s -o /dev/null -f --max-time 5 -w '%{time_total}' "$url"); then
-      say "{\"type\":\"sample\",\"metric\":\"probe_ms\",\"value\":$(awk "BEGIN{print $seconds*1000}")}"
-      say '{"type":"sample","metric":"probe_ok","value":true}'
+      send "{\"type\":\"sample\",\"metric\":\"probe_ms\",\"value\":$(awk "BEGIN{print $seconds*1000}")}"
+      send '{"type":"sample","metric":"probe_ok","value":true}'
     else
-      say '{"type":"sample","metric":"probe_ok","value":false}'
-      say "{\"type\":\"error\",\"side\":\"target\",\"cause\":\"probe-failed\",\"example\":\"curl exit $?\",\"endpoint\":0}"
+      send '{"type":"sample","metric":"probe_ok","value":false}'
+      send "{\"type\":\"error\",\"side\":\"target\",\"cause\":\"probe-failed\",\"example\":\"curl exit $?\",\"endpoint\":0}"
     fi
     sleep 1
   done
@@ -32,12 +32,12 @@ finish() {
   fi
 }
 
-# `read` fails at the end of stdin: quilt-swarm is gone, and so is this.
+# `read` fails at the end of stdin: quilt-swarm has exited, so this script exits too.
 while IFS= read -r line; do
   case $line in
-    *'"type":"setup"'*) say '{"type":"ready"}' ;;
+    *'"type":"setup"'*) send '{"type":"ready"}' ;;
     *'"type":"start"'*) probe_forever & running=$! ;;
-    *'"type":"stop"'*) finish; say '{"type":"done","endpoint":0}' ;;
+    *'"type":"stop"'*) finish; send '{"type":"done","endpoint":0}' ;;
     *'"type":"exit"'*) break ;;
   esac
 done

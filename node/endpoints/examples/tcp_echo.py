@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An endpoint type in Python for quilt-swarm's `exec`: sends lines to a TCP echo server and measures how long they take to come back.
+"""An endpoint type in Python for quilt-swarm's `exec`: sends lines to a TCP echo server and measures the round-trip time.
 
 Hosts any number of endpoints in one process, one thread each. Needs the standard library only. Settings: host, port, intervalMs.
 Metrics to declare in the scenario: echo_rtt (trend, ms), echo_lines (counter).
@@ -13,8 +13,8 @@ import time
 out_lock = threading.Lock()
 
 
-def say(**message):
-    """One line to quilt-swarm. Flushed at once: a buffered line is a line that says nothing."""
+def send(**message):
+    """Sends one message to quilt-swarm. Flushes immediately, because a buffered line would not arrive in time."""
     with out_lock:
         sys.stdout.write(json.dumps(message) + "\n")
         sys.stdout.flush()
@@ -25,73 +25,73 @@ def now_ms():
     return time.monotonic() * 1000
 
 
-class Leave:
-    """Told to leave: wakes whoever waits, and whoever reads from a target that does not answer."""
+class StopSignal:
+    """A stop request. It interrupts both the wait between lines and a read from an unresponsive target."""
 
     def __init__(self):
         self.event = threading.Event()
         self.connection = None
 
-    def now(self):
+    def request(self):
         self.event.set()
         if self.connection is not None:
             try:
                 self.connection.shutdown(socket.SHUT_RDWR)
             except OSError:
-                pass  # closed already
+                pass  # already closed
 
 
-def run_endpoint(number, settings, start, leave):
-    """One life: connect, send on schedule until told to leave, say done."""
+def run_endpoint(number, settings, start, stop):
+    """Runs one session: connects, sends on schedule until it is stopped, and reports `done`."""
     interval_ms = settings.get("intervalMs", 1000)
     try:
         address = (settings["host"], int(settings["port"]))
         with socket.create_connection(address, timeout=5) as connection, connection.makefile("rwb") as stream:
-            leave.connection = connection
-            say(type="joined", endpoint=number)
+            stop.connection = connection
+            send(type="joined", endpoint=number)
             due_ms = now_ms()
-            while not leave.event.wait(max(0, due_ms - now_ms()) / 1000):
+            while not stop.event.wait(max(0, due_ms - now_ms()) / 1000):
                 stream.write(("hello from %s\n" % start["values"]["endpoint.id"]).encode())
                 stream.flush()
                 if not stream.readline():
-                    if leave.event.is_set():
+                    if stop.event.is_set():
                         break
                     raise ConnectionError("closed by the target")
-                # From when the line was due, not from when it was sent: a late generator must not flatter the target.
-                say(type="sample", metric="echo_rtt", value=now_ms() - due_ms)
-                say(type="sample", metric="echo_lines", value=1)
+                # Measure from the scheduled time, not from the send time, to avoid coordinated omission.
+                send(type="sample", metric="echo_rtt", value=now_ms() - due_ms)
+                send(type="sample", metric="echo_lines", value=1)
                 due_ms += interval_ms
     except OSError as error:
         cause = "connect-refused" if isinstance(error, ConnectionRefusedError) else "reset"
-        if not leave.event.is_set():
-            say(type="error", endpoint=number, side="target", cause=cause, example=str(error))
-    say(type="done", endpoint=number)
+        if not stop.event.is_set():
+            send(type="error", endpoint=number, side="target", cause=cause, example=str(error))
+    send(type="done", endpoint=number)
 
 
-def beat():
-    """Something must be heard within the scenario's heartbeat, also when there is nothing to say."""
+def send_heartbeats():
+    """Sends `alive`, because quilt-swarm expects a message within the scenario's `heartbeat` even from an idle process."""
     while True:
         time.sleep(1)
-        say(type="alive")
+        send(type="alive")
 
 
 def main():
     settings = {}
-    leaving = {}
-    threading.Thread(target=beat, daemon=True).start()
-    # The end of stdin means that quilt-swarm is gone: main returns, and the daemon threads end with the process.
+    stop_signals = {}
+    threading.Thread(target=send_heartbeats, daemon=True).start()
+    # The end of stdin means that quilt-swarm has exited: main returns, and the daemon threads end with the process.
     for line in sys.stdin:
         message = json.loads(line)
         kind = message["type"]
         if kind == "setup":
             settings = message["settings"]
-            say(type="ready")
+            send(type="ready")
         elif kind == "start":
             number = message["endpoint"]
-            leaving[number] = Leave()
-            threading.Thread(target=run_endpoint, args=(number, settings, message, leaving[number]), daemon=True).start()
+            stop_signals[number] = StopSignal()
+            threading.Thread(target=run_endpoint, args=(number, settings, message, stop_signals[number]), daemon=True).start()
         elif kind == "stop":
-            leaving[message["endpoint"]].now()
+            stop_signals[message["endpoint"]].request()
         elif kind == "exit":
             break
 

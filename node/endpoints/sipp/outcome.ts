@@ -1,6 +1,6 @@
 // Classifies the exit of a SIPp process as normal, a target failure or a generator failure. Exit code 1 means either a
 // failed call or an unreadable scenario, and 255 either a lost TCP connection or an internal error. The statistics and
-// SIPp's error output tell these cases apart.
+// SIPp's error output distinguish these cases.
 
 import type { ProgramEnd } from '../../base/programs/program.ts';
 

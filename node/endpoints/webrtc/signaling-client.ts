@@ -189,9 +189,9 @@ export class SignalingClient {
     const hasFailed = !isAnswered || !isExpected(answer);
     series.request(name, isAnswered ? answer.endMs - answer.dueMs : null, hasFailed);
     if (!hasFailed) return answer;
-    const complaint = requestErrorOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
-    const fields = isAnswered ? { ...complaint.fields, stage: 'signaling' as const } : complaint.fields;
-    throw new VisitError({ ...complaint, fields, retryAfterMs: retryAfterMs(answer.headers) });
+    const requestError = requestErrorOf(name, answer, () => describeResponse(answer, () => cookieSecrets(this.#init.cookies, answer)));
+    const fields = isAnswered ? { ...requestError.fields, stage: 'signaling' as const } : requestError.fields;
+    throw new VisitError({ ...requestError, fields, retryAfterMs: retryAfterMs(answer.headers) });
   }
 
   /** Performs an HTTP call from the scenario. Resolves to the captured values. */

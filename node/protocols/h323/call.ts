@@ -124,7 +124,7 @@ export abstract class BaseH323Call implements H323Call, StackCall, TimerTarget, 
   settle(): void {
     const { core, calls } = this.terminal;
     const nowMs = core.nowMs();
-    // Events go first, so that the listener learns of a channel before the peer is told to send on it.
+    // Events go first, so that the listener learns of a channel before the peer is asked to send on it.
     do {
       for (const event of this.#events) this.listener?.(event, nowMs);
       this.#events.length = 0;

@@ -81,7 +81,7 @@ export class OutgoingCall extends BaseH323Call {
     this.emit({ kind: state === 'delivered' ? 'alerting' : 'proceeding' });
   }
 
-  /** The first message that mentions Fast Connect decides. A Connect without it is a refusal (8.1.7). */
+  /** The first message that mentions Fast Connect decides. A Connect without it is a rejection (8.1.7). */
   #handleFastConnect({ kind, fastStart = [], isFastRefused }: IncomingSignal): void {
     if (fastStart.length === 0 && isFastRefused !== true && kind !== 'connect') return;
     this.#isFastOffered = false;

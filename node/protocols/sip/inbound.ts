@@ -74,8 +74,8 @@ function serve(core: SipCore, request: SipRequest, transaction: ServerTransactio
   const respond = (status: number, headers?: readonly SipHeader[], reason?: string): void =>
     core.servers.respond(transaction, { status, reason, headers, toTag: core.ids.tag() });
   if (request.method === 'CANCEL') return serveCancel(core, request, transaction, atMs);
-  const acceptsAnyBody = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
-  const problem = acceptsAnyBody ? null : requestProblem(request, capabilities);
+  const ignoresBodyType = request.method === 'INFO' || request.method === 'MESSAGE' || request.method === 'BYE';
+  const problem = ignoresBodyType ? null : requestProblem(request, capabilities);
   if (problem !== null) return respond(problem.status, problem.headers, problem.reason);
   if (request.toTag !== '') {
     const call = core.calls.get(request.toTag);

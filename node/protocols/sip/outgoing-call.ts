@@ -80,8 +80,8 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
 
   #newInvite(cseq: number): SipOutgoingRequest {
     const { identity } = this;
-    const wish = identity.init.sessionTimer ?? null;
-    const timer = wish === null ? '' : sessionTimerLines(wish, Math.max(wish.expiresS, this.demandedS));
+    const timerOptions = identity.init.sessionTimer ?? null;
+    const timer = timerOptions === null ? '' : sessionTimerLines(timerOptions, Math.max(timerOptions.expiresS, this.demandedS));
     const lines = headerLines(this.#init.headers) + timer + identity.inviteLines + identity.reliableLines;
     return newRequest('INVITE', cseq, lines, SDP_TYPE, this.localSdp, this.startedAtMs);
   }

@@ -151,7 +151,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   #enqueue(describe: () => Promise<string | null>): Promise<string | null> {
     const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
-    // The result is dropped, because it would otherwise be retained for the life of the connection.
+    // The result is dropped, because it would otherwise be retained for the lifetime of the connection.
     this.#describing = text.then(() => {});
     return text;
   }

@@ -144,7 +144,7 @@ export class VideoPlayback {
     if (!this.hasShownFrame) return null;
     const isFrozen = this.#maybeFreeze(nowMs, ONGOING_FREEZE_MS_MIN);
     if (isFrozen && isEnd) this.#listener.freeze(nowMs - this.#shownMs);
-    // The time after the last frame belongs to the next interval, which can tell whether it was a freeze.
+    // The time after the last frame belongs to the next interval, which can determine whether it was a freeze.
     const untilMs = Math.max(this.#spanStartMs, isFrozen ? nowMs : this.#shownMs);
     const meanHeight = this.#heightSum / Math.max(1, this.#frames);
     const stats = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, meanHeight, frozenMs: this.#frozenMs };

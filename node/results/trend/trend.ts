@@ -35,9 +35,9 @@ export interface TrendInit {
 }
 
 const METHOD =
-  "E-divisive means proposes steps and Student's t-test keeps them, as in Apache Otava, here on logarithms. A p-value is " +
-  'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step. A drift is told ' +
-  'where the Mann-Kendall test finds one, and its Theil-Sen line fits the runs better than steps do.';
+  "E-divisive means proposes steps and Student's t-test confirms them, as in Apache Otava, but on logarithms. A p-value is " +
+  'multiplied by the number of positions and metrics tested, and must stay below 0.05. A single outlier is not a step. A drift is ' +
+  'reported where the Mann-Kendall test finds one, and its Theil-Sen line fits the runs better than steps do.';
 /** Minimum samples for a percentile. With fewer, it is just one slow response. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 

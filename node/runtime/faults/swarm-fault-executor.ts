@@ -28,23 +28,23 @@ export function createSwarmFaultExecutor({
   const waiting = new Map<string, (why: string) => void>();
   const at = (atMs: number, callback: () => void): (() => void) => clock.after(Math.max(0, atMs - clock.nowMs()), callback);
   return {
-    preflight: (fault, surroundings) => clientExecutor.preflight(fault, surroundings),
-    apply(task, tell) {
+    preflight: (fault, peers) => clientExecutor.preflight(fault, peers),
+    apply(task, onOutcome) {
       const { id, fault } = task;
       const isPermanent = fault.type === 'lose-node';
-      if (!isPermanent && fault.actor !== 'coordinator') return clientExecutor.apply(task, tell);
-      if (!isSurvivable(id)) return tell({ is: 'refused', why: 'the other nodes would have no majority' }, clock.nowMs());
+      if (!isPermanent && fault.actor !== 'coordinator') return clientExecutor.apply(task, onOutcome);
+      if (!isSurvivable(id)) return onOutcome({ is: 'refused', why: 'the other nodes would have no majority' }, clock.nowMs());
       const cancel = at(task.atMs - REPORT_LEAD_MS, () => {
         const atMs = clock.nowMs() + REPORT_LEAD_MS;
         waiting.delete(id);
-        tell({ is: 'applied', touched: [] }, atMs);
-        at(isPermanent ? 0 : atMs + fault.forMs, () => tell({ is: 'healed' }, atMs + fault.forMs));
+        onOutcome({ is: 'applied', touched: [] }, atMs);
+        at(isPermanent ? 0 : atMs + fault.forMs, () => onOutcome({ is: 'healed' }, atMs + fault.forMs));
         at(atMs, () => (isPermanent ? exitAbruptly(fault.name) : pause(fault.forMs)));
       });
       waiting.set(id, (why) => {
         cancel();
         waiting.delete(id);
-        tell({ is: 'refused', why }, clock.nowMs());
+        onOutcome({ is: 'refused', why }, clock.nowMs());
       });
     },
     heal: (id, why) => (waiting.has(id) ? waiting.get(id)?.(why) : clientExecutor.heal(id, why)),

@@ -150,7 +150,7 @@ export function unplaceableCause({ chain }: NodeState, plan: Plan): SummaryFacts
 
 const targetsShown = ({ manifest, bundle }: LoadedRun): string[] => targetAddresses(manifest.targets, secretValuesOf(bundle.variables));
 
-/** Without a coordinator nobody decides to drain, and the load ends with the last leases. */
+/** Without a coordinator no node decides to drain, and the load ends with the last leases. */
 export function loadEndMs(state: NodeState): number {
   const leasesEndMs = state.orphanSinceMs + state.config.timing.ownerLeaseMs + state.clock.offsetMs;
   return phaseAtMs(state, 'draining') ?? Math.min(swarmNow(state), leasesEndMs);

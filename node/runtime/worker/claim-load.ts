@@ -32,7 +32,7 @@ export interface ClaimLoad {
    * planned ones start.
    */
   readonly replan: (sessions: readonly PlannedSession[], isReduced: boolean) => void;
-  /** Starts no more sessions, and tells the running ones to leave. */
+  /** Starts no more sessions, and asks the running ones to leave. */
   readonly stop: (reason: LeaveReason, graceMs: number) => void;
 }
 

@@ -16,7 +16,7 @@ import type { Timers } from './timers.ts';
 
 export interface RunningSession {
   readonly planned: PlannedSession;
-  /** Tells the endpoint to leave. Only the first call has an effect. */
+  /** Asks the endpoint to leave. Only the first call has an effect. */
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
   /** Reschedules the planned leave. */
   readonly leaveAt: (atMs: number) => void;

@@ -25,19 +25,19 @@ const PAGE = `<!doctype html>
 <p role="status">connecting</p>
 <script type="module">
   const video = document.querySelector('video');
-  const say = (text) => (document.querySelector('p').textContent = text);
+  const showStatus = (text) => (document.querySelector('p').textContent = text);
   const peer = new RTCPeerConnection({ bundlePolicy: 'max-bundle' });
   for (const kind of ['audio', 'video']) peer.addTransceiver(kind, { direction: 'recvonly' });
   peer.ontrack = ({ streams }) => (video.srcObject = streams[0]);
-  peer.onconnectionstatechange = () => say(peer.connectionState);
-  video.onplaying = () => say('playing');
+  peer.onconnectionstatechange = () => showStatus(peer.connectionState);
+  video.onplaying = () => showStatus('playing');
   await peer.setLocalDescription();
   const offer = { method: 'POST', headers: { 'content-type': '${SDP}' }, body: peer.localDescription.sdp };
   const answer = await fetch(location.pathname.replace('/watch/', '/whep/'), offer);
   if (answer.status === 201) {
     onpagehide = () => fetch(answer.headers.get('location'), { method: 'DELETE', keepalive: true });
     await peer.setRemoteDescription({ type: 'answer', sdp: await answer.text() });
-  } else say(answer.status + ' ' + (await answer.text()));
+  } else showStatus(answer.status + ' ' + (await answer.text()));
 </script>
 `;
 

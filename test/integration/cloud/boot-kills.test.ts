@@ -115,7 +115,7 @@ targets: { api: '${url}' }
       const left = await Promise.all(moments.map(({ number, stage, afterMs }) => kill(number, stage, afterMs)));
       await until('all instances are off', () => lab.machines.every((machine) => !machine.isOn()), LIFE_MS_MAX);
       for (const [index, { number, stage, afterMs }] of moments.entries()) {
-        const last = left[index]?.read(BOOT_LOG).match(/the end, exit \d+.*/)?.[0] ?? 'no output from the boot script';
+        const last = left[index]?.read(BOOT_LOG).match(/exit code \d+.*/)?.[0] ?? 'no output from the boot script';
         const end = left[index] === undefined ? 'no instance had been launched' : `its instance is off: ${last}`;
         const what = gaveUp.has(number) ? 'not killed, the launcher had already exited' : `kill, ${afterMs} ms after "${stage}"`;
         process.stdout.write(`${number + 1}: ${what}: ${end}\n`);

@@ -123,7 +123,7 @@ groups:
     const code = await ended;
     expectPassed(code, text.out, `${text.err}\n${logs()}`);
     expect(text.err).toContain('all 2 instances have terminated');
-    for (const machine of lab.machines) expect(machine.read(BOOT_LOG)).toContain('the end, exit 0: power off');
+    for (const machine of lab.machines) expect(machine.read(BOOT_LOG)).toContain('exit code 0: powering off');
     expect(ec2.account.leftovers()).toEqual([]);
   });
 
@@ -169,11 +169,11 @@ groups:
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);
     await until('the instance without a node is off', () => isOff(first), PATIENCE_MS);
-    expect(first.read(BOOT_LOG)).toContain('the end, exit 137: power off');
+    expect(first.read(BOOT_LOG)).toContain('exit code 137: powering off');
     expect(isOff(second)).toBe(false);
     child.kill('SIGKILL');
     await until('the instance without a launcher is off', () => isOff(second), PATIENCE_MS);
-    expect(second.read(BOOT_LOG)).toContain('the end, exit 112: power off');
+    expect(second.read(BOOT_LOG)).toContain('exit code 112: powering off');
     expect(ec2.account.alive()).toEqual([]);
   });
 
@@ -208,6 +208,6 @@ groups:
     expect(await isThere('sysinit.target')).toBeGreaterThan(setUs);
     await until('the kill timer fires', () => isOff(machine), PATIENCE_MS);
     // Only the timer can have sent SIGTERM to the script.
-    expect(machine.read(BOOT_LOG)).toContain('the end, exit 143: power off');
+    expect(machine.read(BOOT_LOG)).toContain('exit code 143: powering off');
   });
 });

@@ -225,7 +225,7 @@ describe('rendered user data', () => {
     expect(existsSync(at('hit'))).toBe(false);
     // The log goes to the console, which can be read without logging in.
     expect(readFileSync(at('console'), 'utf8')).toMatch(/^(quilt-swarm: \S+Z .*\n)+$/);
-    expect(readFileSync(at('console'), 'utf8')).toContain('Z the end, exit 0: power off\n');
+    expect(readFileSync(at('console'), 'utf8')).toContain('Z exit code 0: powering off\n');
   });
 
   /** Runs the command that cloud-init runs first on each boot. Returns the kill timer's delay in seconds. */

@@ -23,7 +23,7 @@ async function startReceiver(waitS: number) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-receiver-'));
   const [port = 0] = await freeLoopbackPorts(1);
   const target = { host: '127.0.0.1', port, uploadKey: randomBytes(32).toString('hex') };
-  const child = spawn('sh', ['-c', `say() { :; }\n${receiveSteps({ ...target, waitS })}`], { cwd: folder, stdio: 'ignore' });
+  const child = spawn('sh', ['-c', `log() { :; }\n${receiveSteps({ ...target, waitS })}`], { cwd: folder, stdio: 'ignore' });
   const exited = once(child, 'exit').then(([code]) => code as number);
   onTestFinished(async () => {
     child.kill();

@@ -156,7 +156,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
     const logs = names.map((name) => readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8'));
-    for (const log of logs) expect(log).toContain('the end, exit 0: power off');
+    for (const log of logs) expect(log).toContain('exit code 0: powering off');
     // The bundle was distributed in blocks, and some blocks came from a peer instead of the seed.
     const spread = logs.map((log) =>
       (/spread: all (\d+) blocks in .* s, (\d+) of them from the seed/.exec(log) ?? []).slice(1).map(Number),

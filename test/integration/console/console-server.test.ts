@@ -77,7 +77,7 @@ describe('access control', () => {
     expect(answer.headers.get('set-cookie')).toMatch(/; HttpOnly; SameSite=Strict/);
   });
 
-  it.each(API.filter(({ role }) => role !== 'anybody').map(({ method, path }) => [method.toUpperCase(), path.replace(/\{\w+\}/, 'x')]))(
+  it.each(API.filter(({ role }) => role !== 'anonymous').map(({ method, path }) => [method.toUpperCase(), path.replace(/\{\w+\}/, 'x')]))(
     'requires a session: %s %s',
     async (method, path) => {
       expect((await ask(path, { method, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(401);

@@ -31,7 +31,7 @@ endpointCompliance(type, {
 const pagesOf = (elsewhere: string): Record<string, string> => ({
   '/form': `<h1>Room</h1><input id="who"><button onclick="fetch('/said/' + who.value).then(() => document.body.append('Welcome'))">Join</button>
     <script>onpagehide = () => navigator.sendBeacon('/said/bye')</script>`,
-  '/faulty': `<img src="/missing?token=secret"><script>quiltTell({ what: 'phase', name: 'other', ms: -1 }); throw new Error('out of order')</script>`,
+  '/faulty': `<img src="/missing?token=secret"><script>quiltReport({ what: 'phase', name: 'other', ms: -1 }); throw new Error('out of order')</script>`,
   '/curious': `<iframe src="http://${elsewhere}/"></iframe><script type="module">
     const socket = new Promise((resolve) => { new WebSocket('ws://${elsewhere}/').onclose = resolve; });
     const source = new Blob(['fetch("http://${elsewhere}/").catch(() => {}).then(() => postMessage(0))']);

@@ -98,7 +98,7 @@ export function portsText(ascending: readonly number[]): string {
 export const labelsText = (labels: Labels): string => Object.entries(labels).flat().join(' ');
 
 export const peersText = (peers: PeerSelection): string =>
-  peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : labelsText(peer))).join(', ');
+  peers === 'all' ? 'everybody' : peers.map((peer) => (typeof peer === 'string' ? peer : labelsText(peer))).join(', '); // released wording
 
 /** Returns text such as 'TCP 2181', 'port 53' or 'UDP', or ''. */
 export function serviceText({ ports, protocol }: TrafficSelection): string {

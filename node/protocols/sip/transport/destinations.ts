@@ -1,5 +1,5 @@
 // Resolves a URI to a transport, IP address and port (RFC 3261, 18.1.1; RFC 3263 without NAPTR and SRV records).
-// Successful lookups are cached for the life of the stack, and failures are not. Concurrent lookups of one name share a
+// Successful lookups are cached for the lifetime of the stack, and failures are not. Concurrent lookups of one name share a
 // single query.
 
 import { isIP } from 'node:net';

@@ -1,4 +1,4 @@
-// The tables of fault impact and of the hosts that scouts monitored. The cell texts come from ../impact/format.ts.
+// The tables of fault impact and of the hosts that scouts monitored. The cell texts come from results/impact/format.ts.
 
 import { HOST_TITLES, hostRows, IMPACT_TITLES, impactCells } from '../../impact/format.ts';
 import type { HostSummary, InjectionSummary } from '../../schemas/impact-types.ts';
