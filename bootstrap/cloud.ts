@@ -92,6 +92,8 @@ export interface Instance {
   readonly privateAddress: string | null;
 }
 
+export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';
+
 /** The API calls that a launch would make. Planning costs nothing. */
 export interface LaunchPlan {
   /** Instance count of each API call, in order. The sum is the requested count. */

@@ -2,7 +2,7 @@
 // is written to disk before the first provider call (launch-journal.ts), so that another process can terminate
 // everything. fleet.ts launches a fleet and fleet-teardown.ts terminates it.
 
-import type { Cloud, CloudLaunchRequest, Instance } from './cloud.ts';
+import type { Cloud, CloudLaunchRequest } from './cloud.ts';
 
 export interface FleetPart {
   /** Provider name, as in `--on`. */
@@ -65,8 +65,6 @@ export function fleetRecordOf(parts: readonly FleetPart[]): FleetRecord {
   const expiresWallMs = Math.max(...parts.map(({ request }) => request.expiresWallMs));
   return { runId: first.request.runId, expiresWallMs, places: [...places.values()] };
 }
-
-export const isAlive = ({ state }: Instance): boolean => state === 'pending' || state === 'running';
 
 export function cloudOf({ clouds }: Pick<FleetComponents, 'clouds'>, name: string): Cloud {
   const cloud = clouds.get(name);

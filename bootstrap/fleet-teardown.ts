@@ -6,7 +6,8 @@
 
 import type { Problem } from '../node/base/errors.ts';
 import type { Cloud, CloudError, InstanceFilter } from './cloud.ts';
-import { cloudOf, type FleetComponents, type FleetRecord, type FleetRegion, isAlive } from './fleet-record.ts';
+import { isAlive } from './cloud.ts';
+import { cloudOf, type FleetComponents, type FleetRecord, type FleetRegion } from './fleet-record.ts';
 
 /** Number of consecutive empty lists before a region of an eventually consistent provider counts as clean. */
 const EMPTY_POLLS = 3;

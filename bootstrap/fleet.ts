@@ -5,16 +5,9 @@
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { Cloud, CloudError, Instance, LaunchOutcome } from './cloud.ts';
+import { isAlive } from './cloud.ts';
 import { withAccounts } from './fleet-accounts.ts';
-import {
-  cloudOf,
-  type FleetComponents,
-  type FleetPart,
-  type FleetRecord,
-  fleetRecordOf,
-  isAlive,
-  type RecordedLaunch,
-} from './fleet-record.ts';
+import { cloudOf, type FleetComponents, type FleetPart, type FleetRecord, fleetRecordOf, type RecordedLaunch } from './fleet-record.ts';
 import { terminateFleet } from './fleet-teardown.ts';
 import { checkClockSkew } from './provider-clock.ts';
 

@@ -5,6 +5,7 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { Plan } from '../plan/plan-types.ts';
+import { formatCores } from '../stats/units.ts';
 import { append } from './append.ts';
 import type { Assignment } from './assign.ts';
 import { isCommitteeChanging, reviewCommittee } from './committee.ts';
@@ -140,8 +141,7 @@ function describeUnplaceable(state: NodeState, plan: Plan, unplaceable: Assignme
   const more = unplaceable.length > 1 ? ` (and ${unplaceable.length - 1} more)` : '';
   const example = unplaced === undefined ? '' : `shard ${unplaced.shard} cannot be placed: ${unplaced.reason}${more}`;
   if (neededMillicores <= availableMillicores) return example;
-  const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
-  return `the nodes are too small: ${cores(neededMillicores)} cores needed at the peak, ${cores(availableMillicores)} available; ${example}`;
+  return `the nodes are too small: ${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(availableMillicores)} available; ${example}`;
 }
 
 /** Returns null once every live load node is ready for the latest decision, otherwise 'waiting' or a reason to end the run. */

@@ -5,6 +5,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import { hashInts, mix32 } from '../base/rng.ts';
+import { clamp } from '../stats/numbers.ts';
 import type { DurationDistribution } from './option-schemas.ts';
 import type { LoadSegment } from './scenario-types.ts';
 
@@ -94,8 +95,6 @@ export function drawDuration(spread: DurationDistribution, key: number): number 
       return unreachable(spread);
   }
 }
-
-const clamp = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
 
 /** The Box-Muller transform (1958). Returns one value of the pair. */
 const standardNormal = (first: number, second: number): number => Math.sqrt(-2 * Math.log(first)) * Math.cos(2 * Math.PI * second);

@@ -2,6 +2,7 @@
 // process, and ports, which are limited per source address and target. Nodes use it to size their worker pools, and
 // `plan` reports it before the run. The caller supplies the limits.
 
+import { sum } from '../stats/numbers.ts';
 import type { Shard } from './plan-types.ts';
 import type { HeldConnections, ValidScenario } from './scenario-types.ts';
 
@@ -31,7 +32,7 @@ export const connectionsOf = (scenario: ValidScenario, { groupIndex, activeMax }
  * connections, and Infinity if one shard exceeds a worker.
  */
 export function workersToHold(connections: readonly number[], perWorker: number): number {
-  const total = connections.reduce((sum, each) => sum + each, 0);
+  const total = sum(connections);
   const largest = connections.reduce((most, each) => Math.max(most, each), 0);
   if (total <= perWorker) return Math.sign(total);
   if (largest > perWorker) return Number.POSITIVE_INFINITY;

@@ -1,4 +1,6 @@
-// Sum, mean and median. Each returns 0 for an empty list.
+// Basic arithmetic helpers. Sum, mean and median return 0 for an empty list.
+
+export const clamp = (value: number, min: number, max: number): number => Math.min(max, Math.max(min, value));
 
 export function sum(values: readonly number[]): number {
   let total = 0;

@@ -158,3 +158,6 @@ export function formatMeasured(value: number, limit: number, unit: MetricUnit): 
   }
   return text;
 }
+
+/** Formats millicores as cores, without a unit: 1.50. */
+export const formatCores = (millicores: number): string => (millicores / 1000).toFixed(2);

@@ -7,11 +7,12 @@
 // surplus from a different fallback path is terminated.
 
 import type { CloudComponents, CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
 import { assignElasticIps } from './addresses.ts';
 import type { BlockDevice, Ec2Instance } from './api-types.ts';
 import { type CallEc2, isAmbiguousEc2Error, mapEc2Calls } from './calls.ts';
 import { codeOfStateReason, NO_GROUP, toEc2Error } from './errors.ts';
-import { describeNewInstances, instanceOf, isAlive, listInstances, runTagFilters } from './listing.ts';
+import { describeNewInstances, instanceOf, listInstances, runTagFilters } from './listing.ts';
 import type { AwsNetwork } from './network.ts';
 import { batchesOf, buildRunInstancesInput, clientTokenOf, type Ec2Placement, ec2PlacementsOf } from './run-instances.ts';
 import { ensureSecurityGroup } from './security-group.ts';

@@ -101,5 +101,3 @@ export function stateOf(name: string | undefined): InstanceState {
   if (name === 'shutting-down') return 'stopping';
   return name === 'terminated' ? 'gone' : 'running';
 }
-
-export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';

@@ -6,11 +6,12 @@
 // still existing.
 
 import type { CloudComponents, Instance, TerminateOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
 import { releaseAddresses } from './addresses.ts';
 import { type CallEc2, type Ec2Result, hasEc2ErrorCode, mapEc2Calls } from './calls.ts';
 import { deleteDisks } from './disks.ts';
 import { type Ec2Error, NO_GROUP, NO_INSTANCE } from './errors.ts';
-import { isAlive, listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
+import { listInstances, runIdsOfInstances, runTagFilters } from './listing.ts';
 import { listSecurityGroups } from './security-group.ts';
 
 const IDS_MAX = 100;

@@ -13,6 +13,7 @@ import {
   type CloudType,
   firewallSuffixOf,
   type InstanceFilter,
+  isAlive,
   type LaunchPlan,
   openPortsOf,
   type TerminateOutcome,
@@ -20,7 +21,7 @@ import {
 import { type GceContext, type ListedGceInstance, listGceInstances, openGceContext } from './context.ts';
 import { architectureOf, firewallRuleName } from './instance.ts';
 import { watchInstances } from './instance-watch.ts';
-import { isAlive, launchGceInstances } from './launch.ts';
+import { launchGceInstances } from './launch.ts';
 import { deleteGceResource, listGceNetworkResources, releaseGceNetworkResources } from './network-resources.ts';
 import { renderRole } from './permissions.ts';
 import { checkRegion, getGceRegion, USER_DATA_BYTES_MAX, validateGceRequest, validateGceRequestOffline, zonesOf } from './validate.ts';

@@ -7,6 +7,7 @@
 // requested until then.
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
 import type { Operation, OperationResult } from './compute-api.ts';
 import { type GceContext, imageSize, listGceInstances } from './context.ts';
 import { ALREADY_EXISTS, isMaintenancePolicyError } from './errors.ts';
@@ -67,8 +68,6 @@ export async function launchGceInstances(
   );
   return { instances: made.filter((instance) => instance !== null), errors: state.errors };
 }
-
-export const isAlive = ({ state }: Instance): boolean => state === 'pending' || state === 'running';
 
 async function launchInstance(context: GceContext, state: LaunchState, index: number): Promise<Instance | null> {
   const { order: request, signal } = state;

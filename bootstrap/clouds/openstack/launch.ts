@@ -6,12 +6,13 @@
 // name are deleted.
 
 import type { CloudError, CloudLaunchRequest, Instance, LaunchOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
 import { type ListedServer, listServers, type OpenStackContext, resolveLaunchResources } from './context.ts';
 import { causeOfFault, openStackError } from './errors.ts';
 import type { OpenStackResult } from './identity.ts';
 import { assignFloatingIp, ensureGroup, listFloatingIps } from './network-resources.ts';
 import { enableSelfDelete, userDataFor } from './self-delete.ts';
-import { isAlive, type LaunchResources, type NovaPlacement, type NovaServer, serverBody, serverName } from './server.ts';
+import { type LaunchResources, type NovaPlacement, type NovaServer, serverBody, serverName } from './server.ts';
 
 interface Attempt {
   readonly candidate: NovaPlacement;

@@ -117,8 +117,6 @@ const STATES: Readonly<Record<string, InstanceState>> = {
 
 export const isDeleting = (server: NovaServer): boolean => (server['OS-EXT-STS:task_state'] ?? '').endsWith('deleting');
 
-export const isAlive = ({ state }: Pick<Instance, 'state'>): boolean => state === 'pending' || state === 'running';
-
 const PRIVATE = /^(10\.|127\.|169\.254\.|192\.168\.|172\.(1[6-9]|2\d|3[01])\.|100\.(6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.)/;
 
 /** Returns null if the server lacks quilt-swarm's tags. */

@@ -6,12 +6,12 @@
 // succeeds.
 
 import type { CloudError, TerminateOutcome } from '../../cloud.ts';
+import { isAlive } from '../../cloud.ts';
 import { type ListedServer, listServers, type OpenStackContext } from './context.ts';
 import { openStackError } from './errors.ts';
 import { deleteServer } from './launch.ts';
 import { releaseOpenStackNetworkResources } from './network-resources.ts';
 import { removeCredentials } from './self-delete.ts';
-import { isAlive } from './server.ts';
 
 const POLL_MS = 2_000;
 /** Deletion takes seconds, or a minute or two at a busy provider. */

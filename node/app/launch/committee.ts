@@ -5,9 +5,10 @@
 import { randomBytes } from 'node:crypto';
 import type { ProgramBundle } from '../../../bootstrap/bundle/program-bundle.ts';
 import type { Instance } from '../../../bootstrap/cloud.ts';
+import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import { uploadProgram, uploadStart } from '../../../bootstrap/committee-upload.ts';
-import { cloudOf, type FleetComponents, type FleetPart, isAlive } from '../../../bootstrap/fleet-record.ts';
+import { cloudOf, type FleetComponents, type FleetPart } from '../../../bootstrap/fleet-record.ts';
 import type { InstanceRequest } from '../../../bootstrap/launch-request.ts';
 import { type Identity, makeIdentity } from '../../adapters/identity.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';

@@ -4,13 +4,13 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { isAlive } from '../../../bootstrap/cloud.ts';
 import { majorityOf } from '../../../bootstrap/committee-placement.ts';
 import {
   cloudOf,
   type FleetComponents,
   type FleetRecord,
   type FleetRegion,
-  isAlive,
   type RecordedInstance,
 } from '../../../bootstrap/fleet-record.ts';
 import { err } from '../../adapters/terminal.ts';

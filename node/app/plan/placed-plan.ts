@@ -9,6 +9,7 @@ import type { RosterMember } from '../../core/messages.ts';
 import type { Plan, Shard } from '../../plan/plan-types.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
+import { formatCores } from '../../stats/units.ts';
 import { minEqualNodesProblem } from '../launch/capacity.ts';
 import { costOfLaunch, type LaunchCost, type LaunchedPlan } from '../launch/cost.ts';
 import { type InstanceFlags, membersOf, selectInstances } from '../launch/instance-mix.ts';
@@ -70,10 +71,9 @@ export function tooSmallProblem(planned: LaunchedPlan, equal: EqualNodes): Probl
   const needed = plan.shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0);
   const available = nodes.reduce((sum, { capacityMillicores }) => sum + capacityMillicores, 0);
   if (unplaceable.length === 0 || needed <= available) return null;
-  const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
   return {
     code: 'QUILT_TOO_SMALL',
-    message: `this machine is too small: ${cores(needed)} cores needed at the peak, ${cores(available)} available`,
+    message: `this machine is too small: ${formatCores(needed)} cores needed at the peak, ${formatCores(available)} available`,
     hint: 'use fewer endpoints, longer think times, or more machines (quilt-swarm seed and join, or launch); quilt-swarm plan shows what each group needs',
   };
 }

@@ -6,6 +6,7 @@ import { sanitizeLine } from '../../base/sanitize-text.ts';
 import type { Plan } from '../../plan/plan-types.ts';
 import { plannedCurve } from '../../plan/planned-load.ts';
 import type { ValidScenario } from '../../plan/scenario-types.ts';
+import { formatCores } from '../../stats/units.ts';
 
 export interface NodeAllocation {
   readonly node: string;
@@ -80,7 +81,7 @@ function groupTable({ scenario, plan }: PlanView): string[] {
       String(sum(({ activeMax }) => activeMax)),
       formatDuration(Math.min(...shards.map(({ startMs }) => startMs))),
       formatDuration(Math.max(...shards.map(({ stopMs }) => stopMs))),
-      cores(sum(({ costMillicores }) => costMillicores)),
+      formatCores(sum(({ costMillicores }) => costMillicores)),
     ];
   });
   return table(['group', 'type', 'sessions', 'peak', 'from', 'to', 'cores'], rows);
@@ -96,7 +97,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
     node.node,
     String(node.shards),
     String(node.endpointsMax),
-    `${cores(node.millicores)} of ${cores(node.capacityMillicores)}`,
+    `${formatCores(node.millicores)} of ${formatCores(node.capacityMillicores)}`,
   ]);
   const lines = table(['node', 'shards', 'peak', 'cores'], rows);
   if (shown.length < nodes.length)
@@ -107,7 +108,9 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
   return [
     ...lines,
     '',
-    ...section('capacity', [`${cores(neededMillicores)} cores needed at the peak, ${cores(capacityMillicores)} available${enough}`]),
+    ...section('capacity', [
+      `${formatCores(neededMillicores)} cores needed at the peak, ${formatCores(capacityMillicores)} available${enough}`,
+    ]),
     ...section('idle', idle > 0 && unplaceable.length === 0 ? [idleText] : []),
     ...section(
       'unplaceable',
@@ -115,8 +118,6 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
     ),
   ];
 }
-
-const cores = (millicores: number): string => (millicores / 1000).toFixed(2);
 
 /** Formats a table with text aligned left and numbers aligned right. */
 export function table(header: readonly string[], rows: readonly (readonly string[])[]): string[] {

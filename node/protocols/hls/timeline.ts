@@ -2,6 +2,7 @@
 // the live window slides. It computes the live edge, the fragment at a position, and the time of the next reload. There
 // is no I/O; the caller passes the time.
 
+import { clamp } from '../../stats/numbers.ts';
 import type { HlsResource, MediaPlaylist, MediaSegment, PartialSegment } from './playlist-types.ts';
 
 /** A unit of download: a whole segment or a partial segment. */
@@ -223,8 +224,6 @@ export class RenditionTimeline {
 
 /** Tolerance for rounded durations. */
 const EPSILON_S = 0.002;
-
-const clamp = (value: number, low: number, high: number): number => Math.min(high, Math.max(low, value));
 
 const endOf = ({ first, segments }: MediaPlaylist): number => first + segments.length;
 

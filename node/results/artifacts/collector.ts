@@ -7,6 +7,7 @@
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { assert } from '../../base/assert.ts';
+import { sum } from '../../stats/numbers.ts';
 import { validateKey } from './address.ts';
 import { createFileFollower, type FileFollower, listFilesRecursively } from './file-follower.ts';
 import { type HashedFile, hashFile } from './files.ts';
@@ -234,7 +235,7 @@ function run(init: ArtifactCollectorInit, limits: CollectorLimits, parts: Collec
   const counters = (): CollectorCounters => ({
     ...uploader.counters(),
     ...follower.counters(),
-    lostBytes: Object.values(lostBytes()).reduce((sum, bytes) => sum + bytes, 0),
+    lostBytes: sum(Object.values(lostBytes())),
   });
 
   const sendList = async (isFinal: boolean, signal: AbortSignal): Promise<void> => {

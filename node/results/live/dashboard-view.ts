@@ -5,6 +5,7 @@
 import type { NodeId } from '../../core/messages.ts';
 import { valueAtPercentile } from '../../stats/histogram.ts';
 import { METRIC } from '../../stats/metrics/builtin-metrics.ts';
+import { mean } from '../../stats/numbers.ts';
 import type { TypeMetrics } from '../../stats/stats-types.ts';
 import { formatCount, plural, truncatedList } from '../../stats/units.ts';
 import type { Aggregate } from '../aggregate/aggregate.ts';
@@ -68,7 +69,7 @@ const perSecond = (count: number, seconds: number): number | null => (seconds < 
  */
 function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
   const starts = [...nodes.values()].filter(({ started }) => started > 0).map(({ newestStartMs }) => newestStartMs % 1000);
-  const earlyMs = starts.reduce((sum, ms) => sum + ms, 0) / Math.max(1, starts.length);
+  const earlyMs = mean(starts);
   return (t0SwarmMs - earlyMs) / 1000;
 }
 

@@ -4,6 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { sum } from '../../stats/numbers.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from './protocol.ts';
 
@@ -96,7 +97,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
 
 /** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
 function percentile(buckets: Uint32Array, quantile: number): number {
-  const total = buckets.reduce((sum, count) => sum + count, 0);
+  const total = sum(buckets);
   let seen = 0;
   for (const [index, count] of buckets.entries()) {
     seen += count;

@@ -1,6 +1,7 @@
 // Derives think times from the timestamps of a recording: the idle time between the end of all earlier requests and the
 // next one. The values are rounded to whole or half seconds.
 
+import { sum } from '../../stats/numbers.ts';
 import { type HarEntry, isStream } from './har-entry.ts';
 
 /** A longer request is assumed to be a long poll. */
@@ -28,6 +29,6 @@ export function thinkTimes(entries: readonly HarEntry[], all: readonly HarEntry[
     if (index > 0) thinks.push(idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, rounded(idleMs)) : 0);
   }
   const pauses = thinks.filter((ms) => ms > 0);
-  const meanMs = pauses.reduce((sum, ms) => sum + ms, 0) / pauses.length;
+  const meanMs = sum(pauses) / pauses.length;
   return [...thinks, pauses.length === 0 ? 0 : rounded(meanMs)];
 }

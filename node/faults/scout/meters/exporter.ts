@@ -4,8 +4,9 @@
 // be the effect of a fault.
 
 import type { IncomingMessage } from 'node:http';
+import { sum } from '../../../stats/numbers.ts';
 import { increaseOf, type PrometheusSelection, type PrometheusSelector, selectSamples } from './exposition.ts';
-import { type Meter, type ReportMeterError, sumOf } from './meter.ts';
+import type { Meter, ReportMeterError } from './meter.ts';
 
 export interface WatchedExporter {
   readonly url: string;
@@ -76,7 +77,7 @@ export function exporterMeter(exporter: string, { url, series, every }: WatchedE
   return ({ level, count, runInBackground }) => {
     level('host_exporter_up', up, { exporter });
     for (const [metric, { isCounter, samples }] of up === 1 ? selections : []) {
-      const value = sumOf([...samples.values()]);
+      const value = sum([...samples.values()]);
       if (isCounter) count('host_exporter_count', increases.get(metric) ?? 0, { exporter, metric });
       else if (value < 0) reportError(`exporter ${exporter}: negative values of ${metric} are ignored`);
       else if (samples.size > 0) level('host_exporter_value', value, { exporter, metric });

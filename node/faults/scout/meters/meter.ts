@@ -47,8 +47,6 @@ export function counterIncrease(before: number, now: number): number {
 /** Clamped to [0, 1], because the kernel's clock and ours are not read at the same instant. */
 export const clampedRatio = (part: number, whole: number): number => (whole > 0 ? Math.min(1, Math.max(0, part / whole)) : Number.NaN);
 
-export const sumOf = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0);
-
 /**
  * Limits series cardinality: the first `countMax` names get series permanently. On a container host, interfaces are
  * created and removed constantly.

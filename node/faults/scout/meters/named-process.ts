@@ -2,8 +2,9 @@
 // result is cached. An exit and the following restart are detected within a second, and an additional process within
 // five.
 
+import { sum } from '../../../stats/numbers.ts';
 import type { FoundProcess } from '../processes.ts';
-import { type KernelReader, type Meter, type ReportMeterError, sumOf } from './meter.ts';
+import type { KernelReader, Meter, ReportMeterError } from './meter.ts';
 import { numberAfter, type ProcessCounts, processIn } from './proc-text.ts';
 
 export interface ProcessMeterInit {
@@ -59,7 +60,7 @@ export function processMeter({ name, find, kernel, reportError }: ProcessMeterIn
     /** Sums the known values only, because a process may be new or exiting. */
     const total = (read: (one: RunningProcess) => number): number => {
       const known = running.map(read).filter(Number.isFinite);
-      return known.length === 0 ? Number.NaN : sumOf(known);
+      return known.length === 0 ? Number.NaN : sum(known);
     };
     const busyMs = total(({ id, counts }) => delta(`process ${id}`, counts.busyTicks)) * MS_PER_TICK;
     const bytes = total(({ pid }) => numberAfter(kernel.read(`/proc/${pid}/status`), 'VmRSS:')) * 1024;

@@ -1,11 +1,11 @@
 // Pure parsers for the files of /proc and cgroups. See proc(5), and iostats.rst and psi.rst in the kernel
 // documentation. Missing values are NaN or omitted, because kernels differ and a container may hide a file.
 
-import { sumOf } from './meter.ts';
+import { sum } from '../../../stats/numbers.ts';
 
 const columnsOf = (line: string): string[] => line.trim().split(/\s+/);
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
-const sumAt = (row: readonly string[], ...columns: number[]): number => sumOf(columns.map((column) => Number(row[column])));
+const sumAt = (row: readonly string[], ...columns: number[]): number => sum(columns.map((column) => Number(row[column])));
 
 /** Returns the number after `start` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
 export function numberAfter(text: string, start: string): number {
