@@ -76,8 +76,8 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
   const { runS, endpointsPerCore, egressBps = UPLINK_BPS_DEFAULT, hasAddress, networkUtilizationMax } = init;
   const offers: MixOffer[] = [];
   for (const table of tables.values()) {
-    for (const place of table.regions) {
-      const { region, egressUsdPerGB } = place;
+    for (const regionPrices of table.regions) {
+      const { region, egressUsdPerGB } = regionPrices;
       if (!init.regions.includes(`${table.provider}:${region}`)) continue;
       for (const machine of table.machines.filter((each) => each.region === region && !each.isShared && !each.isNamedOnly)) {
         const { machineType, vcpus, networkGbitS = 0, onDemandUsdPerHour, spotUsdPerHour } = machine;
@@ -89,7 +89,7 @@ export function buildMixOffers(tables: ReadonlyMap<string, PriceTable>, init: Of
           endpointsMax: Math.floor(Math.min(endpointsPerCore * vcpus, (networkGbitS * 1e9 * networkUtilizationMax) / egressBps)),
           usdPerEndpoint: (egressBytes(1, runS, egressBps) / GB_BYTES) * egressUsdPerGB,
         };
-        const besideUsd = hoursUsd(diskUsdPerHour(table, place), runS) + (hasAddress ? addressUsd(place, runS) : 0);
+        const besideUsd = hoursUsd(diskUsdPerHour(table, regionPrices), runS) + (hasAddress ? addressUsd(regionPrices, runS) : 0);
         const usdOf = (usdPerHour: number): number => hoursUsd(usdPerHour, runS) + besideUsd;
         offers.push({ ...common, market: 'on-demand', usdPerMachine: usdOf(onDemandUsdPerHour) });
         if (spotUsdPerHour !== undefined) offers.push({ ...common, market: 'spot', usdPerMachine: usdOf(spotUsdPerHour) });
@@ -213,7 +213,9 @@ function validateInput(offers: readonly MixOffer[], need: MixRequirements): Prob
 
 function infeasibleProblem(offers: readonly MixOffer[], { machinesMax, areas }: MixRequirements): Problem {
   const offered = new Set(offers.map(regionKeyOf));
-  const empty = areas.find(({ regions, cores, endpoints }) => cores + endpoints > 0 && !regions.some((place) => offered.has(place)));
+  const empty = areas.find(
+    ({ regions, cores, endpoints }) => cores + endpoints > 0 && !regions.some((regionPrices) => offered.has(regionPrices)),
+  );
   const message =
     empty === undefined
       ? `no mix of ${offers.length} offers meets the requirements with at most ${machinesMax} instances`

@@ -21,6 +21,6 @@ export function parseCustomTags(
   const tags = pairs.map((word) => [word.split('=', 1)[0]?.trim() ?? '', word.replace(/^[^=]*=?/, '').trim()] as const);
   const isValid = tags.every(([name, value], index) => pairs[index]?.includes('=') && nameForm.test(name) && valueForm.test(value));
   const names = new Set(tags.map(([name]) => name));
-  const usesReservedKey = Object.values(TAG_KEYS).some((mark) => names.has(mark));
+  const usesReservedKey = Object.values(TAG_KEYS).some((tagKey) => names.has(tagKey));
   return isValid && !usesReservedKey && names.size === tags.length && tags.length <= countMax ? tags : null;
 }

@@ -61,9 +61,9 @@ export interface FleetComponents {
 export function fleetRecordOf(parts: readonly FleetPart[]): FleetRecord {
   const [first] = parts;
   if (first === undefined) throw new Error('a fleet has at least one part');
-  const places = new Map(parts.map(({ cloud, request: { region } }) => [`${cloud}:${region}`, { cloud, region }]));
+  const regions = new Map(parts.map(({ cloud, request: { region } }) => [`${cloud}:${region}`, { cloud, region }]));
   const expiresWallMs = Math.max(...parts.map(({ request }) => request.expiresWallMs));
-  return { runId: first.request.runId, expiresWallMs, places: [...places.values()] };
+  return { runId: first.request.runId, expiresWallMs, places: [...regions.values()] };
 }
 
 export function cloudOf({ clouds }: Pick<FleetComponents, 'clouds'>, name: string): Cloud {

@@ -31,7 +31,7 @@ const FATAL_ERROR_MS = 20_000;
 
 /** Terminates all instances of the run, and deletes its record if nothing is left. Returns the problems with whatever remains. */
 export async function terminateFleet(components: FleetComponents, record: FleetRecord): Promise<readonly Problem[]> {
-  const left = (await Promise.all(record.places.map((place) => terminateInRegion(components, place, record)))).flat();
+  const left = (await Promise.all(record.places.map((fleetRegion) => terminateInRegion(components, fleetRegion, record)))).flat();
   if (left.length === 0) components.journal.remove(record.runId);
   return left;
 }

@@ -59,7 +59,7 @@ export async function launchFleet(
   const plain = fleetRecordOf(parts);
   const wrong = await validateParts((name) => cloudOf(components, name), parts).catch(rethrow);
   const taken = earlier === undefined ? await checkRunIdUnused(components, plain) : [];
-  const clocks = plain.places.flatMap((place) => checkClockSkew(place, cloudOf(components, place.cloud)) ?? []);
+  const clocks = plain.places.flatMap((fleetRegion) => checkClockSkew(fleetRegion, cloudOf(components, fleetRegion.cloud)) ?? []);
   if (wrong.length + taken.length + clocks.length > 0) return fail(...wrong, ...taken, ...clocks, ...(await endEarlier()));
   const known = earlier?.places ?? [];
   const added = plain.places.filter(({ cloud, region }) => !known.some((each) => each.cloud === cloud && each.region === region));
@@ -109,13 +109,13 @@ function submitRequests(components: FleetComponents, parts: readonly FleetPart[]
   const stopped = AbortSignal.any([signal, cancelled.signal]);
   const open = new Set(parts);
   const instances: Instance[] = [];
-  const place = async (part: FleetPart): Promise<LaunchOutcome> => {
+  const fleetRegion = async (part: FleetPart): Promise<LaunchOutcome> => {
     const outcome = await launchPart(components, part, stopped);
     open.delete(part);
     instances.push(...outcome.instances);
     return outcome;
   };
-  const answered = Promise.all(parts.map(place)).then((outcomes): Fleet => {
+  const answered = Promise.all(parts.map(fleetRegion)).then((outcomes): Fleet => {
     const launched = { ...record, launched: launchedOf(parts, outcomes, components.wallNowMs(), earlier?.launched) };
     updateFleetRecord(components, launched);
     return { record: launched, instances: outcomes.flatMap((each) => each.instances), errors: outcomes.flatMap((each) => each.errors) };

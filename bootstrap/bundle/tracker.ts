@@ -126,8 +126,8 @@ export function createTracker({ blockCount, expected, random }: TrackerInit): Tr
   ): number[] {
     const { leases, changedMs } = machine;
     const all = [...machines.values()].reduce((sum, each) => sum + each.leases.size, 0);
-    const share = Math.min(LEASES_PER_INSTANCE_MAX, Math.max(1, Math.floor(LEASES_MAX / machines.size)));
-    const count = Math.min(LEASES_MAX - all, share - leases.size);
+    const leasesEach = Math.min(LEASES_PER_INSTANCE_MAX, Math.max(1, Math.floor(LEASES_MAX / machines.size)));
+    const count = Math.min(LEASES_MAX - all, leasesEach - leases.size);
     if (count <= 0) return [];
     const copies = missing
       .filter((block) => !leases.has(block))

@@ -46,10 +46,10 @@ const quoted = (text: string): string => `'${text.replaceAll("'", String.raw`'\'
 
 /** Returns the cases for completing a flag's value, with one line for all flags that complete alike. */
 function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
-  const places = new Map<string, string[]>();
-  const add = (place: string, completion: Completion): void => {
+  const positions = new Map<string, string[]>();
+  const add = (position: string, completion: Completion): void => {
     const action = typeof completion === 'string' ? completion : `words='${completion.join(' ')}'`;
-    places.set(action, [...(places.get(action) ?? []), place]);
+    positions.set(action, [...(positions.get(action) ?? []), position]);
   };
   for (const { name, flags } of commandSpecs)
     for (const { names, value } of flags) if (value !== null) for (const each of names) add(`'${name} ${each}'`, value);
@@ -58,7 +58,7 @@ function bashCases(commandSpecs: readonly CommandSpec[]): string[] {
     folder: 'compopt -o dirnames +o default 2>/dev/null; return',
     nothing: ':',
   };
-  return [...places].map(([action, at]) => `    ${at.join('|')}) ${actions[action] ?? action} ;;`);
+  return [...positions].map(([action, at]) => `    ${at.join('|')}) ${actions[action] ?? action} ;;`);
 }
 
 function bash(commandSpecs: readonly CommandSpec[]): string {

@@ -114,7 +114,7 @@ export interface NodeConfig {
   /** Hashes and signs an entry. Deterministic: the same draft gives the same entry. */
   readonly seal: (draft: EntryDraft) => Entry;
   /** Returns whether this swarm's operator signed the command. */
-  readonly verifyCommand: (order: SignedCommand) => boolean;
+  readonly verifyCommand: (command: SignedCommand) => boolean;
 }
 
 /**

@@ -131,7 +131,7 @@ function applyAccept(facts: LogFacts, entry: EntryOf<'accept'>): void {
 function applyCommand(
   facts: LogFacts,
   entry: EntryOf<'manifest' | 'stop' | 'scale' | 'fault'>,
-  verifyCommand: (order: SignedCommand) => boolean,
+  verifyCommand: (command: SignedCommand) => boolean,
 ): void {
   if (entry.body.order.order !== entry.kind || !verifyCommand(entry.body)) {
     facts.ignored += 1;
@@ -143,7 +143,7 @@ function applyCommand(
 }
 
 /** Applies one accepted entry. Each author's entries arrive in sequence, but authors interleave arbitrarily. */
-export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (order: SignedCommand) => boolean): void {
+export function applyEntry(facts: LogFacts, entry: Entry, verifyCommand: (command: SignedCommand) => boolean): void {
   switch (entry.kind) {
     case 'hello':
       facts.hellos.set(entry.author, entry);

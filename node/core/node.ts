@@ -106,23 +106,23 @@ function maybeHello(state: NodeState, effects: Effects): void {
   appendHello(state, effects);
 }
 
-function onCommand(state: NodeState, effects: Effects, order: SignedCommand): void {
-  if (!state.config.verifyCommand(order)) return countRejected(state, 'order-without-operator-signature');
-  switch (order.order.order) {
+function onCommand(state: NodeState, effects: Effects, command: SignedCommand): void {
+  if (!state.config.verifyCommand(command)) return countRejected(state, 'order-without-operator-signature');
+  switch (command.order.order) {
     case 'manifest':
-      append(state, effects, 'manifest', order);
+      append(state, effects, 'manifest', command);
       return;
     case 'stop':
-      append(state, effects, 'stop', order);
+      append(state, effects, 'stop', command);
       return;
     case 'scale':
-      append(state, effects, 'scale', order);
+      append(state, effects, 'scale', command);
       return;
     case 'fault':
-      append(state, effects, 'fault', order);
+      append(state, effects, 'fault', command);
       return;
     default:
-      unreachable(order.order);
+      unreachable(command.order);
   }
 }
 

@@ -301,10 +301,10 @@ export function operatorCommandsOf(state: NodeState, runId: string): { stop: 'no
   let stop = 'no' as 'no' | 'drain' | 'now';
   const scales: ScaleCommand[] = [];
   for (const { signed } of state.facts.commands) {
-    const order = signed.order;
-    if (order.order === 'manifest' || order.runId !== runId) continue;
-    if (order.order === 'stop') stop = order.mode === 'now' || stop === 'now' ? 'now' : 'drain';
-    if (order.order === 'scale') scales.push(order.scale);
+    const command = signed.order;
+    if (command.order === 'manifest' || command.runId !== runId) continue;
+    if (command.order === 'stop') stop = command.mode === 'now' || stop === 'now' ? 'now' : 'drain';
+    if (command.order === 'scale') scales.push(command.scale);
   }
   return { stop, scales };
 }

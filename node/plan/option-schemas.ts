@@ -28,7 +28,7 @@ export const percentageSchema = z
   .string()
   .regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a percentage such as 10%')
   .transform((text) => Number.parseFloat(text) / 100)
-  .refine((share) => share <= 1, { message: 'at most 100%' })
+  .refine((ratio) => ratio <= 1, { message: 'at most 100%' })
   .meta({ description: 'A percentage: 25%.' });
 
 export const jsonPathSchema = z

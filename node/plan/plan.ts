@@ -162,7 +162,7 @@ function sessionsOf(scenario: ValidScenario, group: ValidGroup): GroupSessions {
   const slots: number[] = [];
   const starts: number[] = [];
   const stops: number[] = [];
-  forEachSession(scenario, group, [], WHOLE_GROUP, (slot, _life, startMs, stopMs) => {
+  forEachSession(scenario, group, [], WHOLE_GROUP, (slot, _session, startMs, stopMs) => {
     slots.push(slot);
     starts.push(startMs);
     stops.push(stopMs);

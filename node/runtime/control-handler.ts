@@ -176,8 +176,8 @@ export interface ControlContext {
   };
   /** Returns the most recent lines of this node's log, oldest first. */
   readonly log: () => readonly string[];
-  readonly verifyCommand: (order: SignedCommand) => boolean;
-  readonly submitCommand: (order: SignedCommand) => void;
+  readonly verifyCommand: (command: SignedCommand) => boolean;
+  readonly submitCommand: (command: SignedCommand) => void;
 }
 
 const errorResponse = (code: string, message: string): ControlResponse => ({ ok: false, code, message });
@@ -210,15 +210,15 @@ async function logOf(request: ControlRequest, context: ControlContext): Promise<
 }
 
 function submitCommand(text: string | undefined, context: ControlContext): ControlResponse {
-  let order: SignedCommand;
+  let command: SignedCommand;
   try {
-    order = decode<SignedCommand>(Buffer.from(text ?? '', 'base64'));
+    command = decode<SignedCommand>(Buffer.from(text ?? '', 'base64'));
   } catch {
     return errorResponse('QUILT_ORDER_BAD', 'the command cannot be decoded');
   }
-  if (!context.verifyCommand(order))
+  if (!context.verifyCommand(command))
     return errorResponse('QUILT_ORDER_UNSIGNED', "the command is not signed with the key of this swarm's operator");
-  context.submitCommand(order);
+  context.submitCommand(command);
   return { ok: true, value: null };
 }
 

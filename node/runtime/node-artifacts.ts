@@ -54,7 +54,7 @@ export interface NodeArtifacts {
   /** Uploads the remaining files. */
   finish(): Promise<void>;
   /** Waits for the other nodes and reports what is missing. Resolves to null if no run began on this node. */
-  survey(order: ArtifactSurveyRequest): Promise<ArtifactsSummary | null>;
+  survey(request: ArtifactSurveyRequest): Promise<ArtifactsSummary | null>;
   /** Shortens the shutdown. Files that are not uploaded within HURRY_MS stay on disk. */
   hurry(): void;
   /** Describes what a slow shutdown is waiting for, or returns null. */
@@ -174,13 +174,13 @@ class ArtifactUploader implements NodeArtifacts {
     const { store } = this.#options;
     if (this.#runId === null) return null;
     const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
-    const order = { store, runId: this.#runId, roster: [...names.keys()] };
+    const request = { store, runId: this.#runId, roster: [...names.keys()] };
     const lost = new Set(summary.nodes.filter(({ state }) => state === 'lost').map(({ node }) => node));
-    await this.#waitForOthers({ ...order, roster: order.roster.filter((node) => !lost.has(node)), signal: this.#ending.signal }, peers);
+    await this.#waitForOthers({ ...request, roster: request.roster.filter((node) => !lost.has(node)), signal: this.#ending.signal }, peers);
     this.#waitingFor = () => null;
     const limit = new AbortController();
     const cancel = this.#init.clock.after(this.#isHurried ? HURRY_MS : SURVEY_MS_MAX, () => limit.abort());
-    const surveyed = await (isAuthor ? writeManifest : auditRunArtifacts)({ ...order, signal: limit.signal });
+    const surveyed = await (isAuthor ? writeManifest : auditRunArtifacts)({ ...request, signal: limit.signal });
     cancel();
     if (surveyed.ok) return artifactsSummary(store.address, surveyed.value, names);
     const problem = surveyed.problems.map(formatStoreProblem).join('; ');
@@ -188,24 +188,24 @@ class ArtifactUploader implements NodeArtifacts {
   }
 
   /** Waits until every node has either uploaded its final list or disconnected. */
-  async #waitForOthers(order: ManifestRequest, peers: () => readonly NodeId[]): Promise<void> {
+  async #waitForOthers(request: ManifestRequest, peers: () => readonly NodeId[]): Promise<void> {
     const { clock, config, log } = this.#init;
     const seenMs = new Map<NodeId, number>();
-    let waiting = order.roster.filter((node) => node !== config.self);
+    let waiting = request.roster.filter((node) => node !== config.self);
     let pollMs = POLL_MS;
-    while (waiting.length > 0 && !order.signal.aborted) {
+    while (waiting.length > 0 && !request.signal.aborted) {
       // Check connections before final lists, so that a node that finishes and exits in between counts as finished.
       const nowMs = clock.nowMs();
       const here = new Set(peers());
       for (const node of waiting) if (here.has(node) || !seenMs.has(node)) seenMs.set(node, nowMs);
-      const finished = await finishedNodes({ ...order, roster: waiting });
+      const finished = await finishedNodes({ ...request, roster: waiting });
       if (!finished.ok) return;
       const done = new Set(finished.value);
       waiting = waiting.filter((node) => !done.has(node) && nowMs - (seenMs.get(node) ?? nowMs) < AWAY_MS);
       if (waiting.length === 0) return;
       log.info({ waiting: waiting.length }, 'artifacts: other nodes are still uploading');
       this.#waitingFor = () => `${waiting.length} other node${waiting.length === 1 ? ' is' : 's are'} still uploading artifacts`;
-      await abortableDelay(clock, pollMs, order.signal);
+      await abortableDelay(clock, pollMs, request.signal);
       pollMs = Math.min(pollMs * 1.5, POLL_MS_MAX);
     }
   }

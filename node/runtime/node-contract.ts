@@ -68,7 +68,7 @@ export interface NodeProcess {
   readonly exited: Promise<NodeExit>;
   /** Stores a bundle so that peers can fetch it, and returns its hash. */
   putBundle(bytes: Uint8Array): string;
-  submitCommand(order: SignedCommand): void;
+  submitCommand(command: SignedCommand): void;
   signal(mode: SignalMode, why?: Departure): void;
   /**
    * Called by the parent of other nodes when one of their processes has exited, so that its shards need not wait for

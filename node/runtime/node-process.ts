@@ -195,7 +195,7 @@ class RunningNode {
       state: this.#state,
       executor,
       addresses: scout?.addresses ?? [],
-      evaluateRecent: (stretch, response) => this.#statistics.evaluateRecent(stretch, response),
+      evaluateRecent: (interval, response) => this.#statistics.evaluateRecent(interval, response),
       emit: (event) => this.#push(event),
       note: (note) => this.#note(note),
       persistInjections: (plays) => void runShutdownSteps(log, [() => runFolder.writeInjections(plays)]),

@@ -41,8 +41,8 @@ export function loadTables(section: unknown, resolved: ResolvedVariables, files:
       continue;
     }
     for (const { code, message, line, hint } of read.problems) {
-      const place = line === undefined ? file : `${file}:${line}`;
-      const text = message.includes(file) ? message : `${place} ${message}`;
+      const location = line === undefined ? file : `${file}:${line}`;
+      const text = message.includes(file) ? message : `${location} ${message}`;
       findings.push({ path: [...path, 'file'], part: 'value', code, message: text, ...(hint === undefined ? {} : { hint }) });
     }
   }

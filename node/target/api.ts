@@ -41,9 +41,9 @@ const PAGE_QUERY = object(
 /** Shorter passwords get 401, so that a scenario can also try a failing login. */
 const PASSWORD_LENGTH_MIN = 4;
 
-function reject(reply: FastifyReply, refusal: MeetingError): FastifyReply {
-  const { status, message } = REJECTIONS[refusal];
-  return reply.code(status).send({ error: refusal, message });
+function reject(reply: FastifyReply, error: MeetingError): FastifyReply {
+  const { status, message } = REJECTIONS[error];
+  return reply.code(status).send({ error: error, message });
 }
 
 function summaryOf(service: TargetService, meeting: TargetMeeting) {

@@ -78,15 +78,15 @@ export async function assignElasticIps(init: AddressInit, machines: readonly Ins
   let withoutAddress = machines;
   let errors: readonly Ec2Error[] = [];
   for (let attempt = 1; withoutAddress.length > 0 && attempt <= ATTEMPTS_MAX; attempt++) {
-    const answers = await assignOnce(init, withoutAddress, refused);
+    const responses = await assignOnce(init, withoutAddress, refused);
     instances.push(
-      ...answers.flatMap(({ machine: instance, answer }) =>
+      ...responses.flatMap(({ machine: instance, answer }) =>
         answer.ok ? [{ ...instance, publicAddress: answer.value.PublicIp ?? null }] : [],
       ),
     );
-    withoutAddress = answers.flatMap(({ machine: instance, answer }) => (answer.ok ? [] : [instance]));
-    errors = answers.flatMap(({ answer }) => (answer.ok ? [] : [answer.error]));
-    const isLost = errors.some((refusal) => isAmbiguousEc2Error(refusal) && ![...refused.values()].includes(refusal));
+    withoutAddress = responses.flatMap(({ machine: instance, answer }) => (answer.ok ? [] : [instance]));
+    errors = responses.flatMap(({ answer }) => (answer.ok ? [] : [answer.error]));
+    const isLost = errors.some((rejection) => isAmbiguousEc2Error(rejection) && ![...refused.values()].includes(rejection));
     if (!isLost || init.signal.aborted) break;
     // An abort ends the wait and the loop.
     if (attempt < ATTEMPTS_MAX) await init.sleep(VISIBILITY_DELAY_MS, init.signal).catch(() => {});

@@ -62,26 +62,26 @@ export function createEc2Caller(send: SendToEc2, { sleep, random, wallNowMs, onP
     let hasClock = false;
     for (let tries = 1; ; tries++) {
       const beganMs = wallNowMs();
-      let refusal: Ec2Error;
+      let rejection: Ec2Error;
       try {
         const value = await awaited(name, input);
         silentSinceMs = null;
         return { ok: true, value };
       } catch (error) {
-        refusal = toEc2Error(name, error, wallNowMs());
+        rejection = toEc2Error(name, error, wallNowMs());
       }
-      silentSinceMs = isAmbiguousEc2Error(refusal) ? (silentSinceMs ?? beganMs) : null;
+      silentSinceMs = isAmbiguousEc2Error(rejection) ? (silentSinceMs ?? beganMs) : null;
       const isSilent = silentSinceMs !== null && wallNowMs() - silentSinceMs >= SILENT_MS_MAX;
-      const isClock = CLOCK_SKEW_CODES.includes(refusal.providerCode);
-      const isPassing = isClock ? !hasClock : isRetryable(refusal, isNonIdempotent, retryCodes);
+      const isClock = CLOCK_SKEW_CODES.includes(rejection.providerCode);
+      const isPassing = isClock ? !hasClock : isRetryable(rejection, isNonIdempotent, retryCodes);
       hasClock ||= isClock;
-      if (tries === ATTEMPTS_MAX || !isPassing || isSilent || signal?.aborted) return { ok: false, error: refusal };
-      if (isAmbiguousEc2Error(refusal) || refusal.cause === 'throttled') reportProgress(`retrying: ${refusal.message}`);
+      if (tries === ATTEMPTS_MAX || !isPassing || isSilent || signal?.aborted) return { ok: false, error: rejection };
+      if (isAmbiguousEc2Error(rejection) || rejection.cause === 'throttled') reportProgress(`retrying: ${rejection.message}`);
       try {
         await sleep(ec2BackoffMs(tries, random()), signal);
       } catch {
         // Aborted during the backoff: return the last error.
-        return { ok: false, error: refusal };
+        return { ok: false, error: rejection };
       }
     }
   };
@@ -98,9 +98,9 @@ const SERVER_ERROR_CODES = [
 /** The SDK corrects its clock offset after the first of these errors. A second one means that the credentials have expired. */
 const CLOCK_SKEW_CODES = ['RequestExpired', 'RequestTimeTooSkewed'];
 
-function isRetryable(refusal: Ec2Error, isOnce: boolean, notYet: readonly string[]): boolean {
-  if (refusal.cause === 'throttled' || notYet.includes(refusal.providerCode)) return true;
-  return !isOnce && isAmbiguousEc2Error(refusal);
+function isRetryable(rejection: Ec2Error, isOnce: boolean, notYet: readonly string[]): boolean {
+  if (rejection.cause === 'throttled' || notYet.includes(rejection.providerCode)) return true;
+  return !isOnce && isAmbiguousEc2Error(rejection);
 }
 
 /** Whether the request may have been executed despite the error, because the response was lost or the server failed. */

@@ -60,11 +60,11 @@ export async function checkRegion(call: CallEc2, region: string, subnetIds: read
 async function checkPermissions(call: CallEc2, region: string, own: FoundNetwork): Promise<CloudFinding> {
   const request = sampleRequest(region);
   const { vpcId, subnets } = own.ok ? own.value : DEFAULT_NETWORK;
-  const [place] = ec2PlacementsOf(request, subnets);
-  if (place === undefined) throw new Error('the sample launch request has no placement');
+  const [placement] = ec2PlacementsOf(request, subnets);
+  if (placement === undefined) throw new Error('the sample launch request has no placement');
   const tags = ec2TagsOf(request);
   const tried: readonly (readonly [string, Ec2Result<unknown>])[] = await Promise.all([
-    named('RunInstances', call('RunInstances', { ...buildRunInstancesInput(request, place, null, 'dry-run-doctor', 1), DryRun: true })),
+    named('RunInstances', call('RunInstances', { ...buildRunInstancesInput(request, placement, null, 'dry-run-doctor', 1), DryRun: true })),
     named(
       'CreateSecurityGroup',
       call('CreateSecurityGroup', {

@@ -91,8 +91,8 @@ export function createAwsCloud({ sendTo, accountIn, extras = {}, subnetIds = [],
     clockAheadMs: (region) => aheadMs.get(region) ?? null,
     check: (region) => checkRegion(callsOf(region), region, subnetIds),
     async checkRole(region) {
-      const refusal = await checkInstanceRole(callsOf(region), extras);
-      return refusal === null ? [] : [refusal];
+      const rejection = await checkInstanceRole(callsOf(region), extras);
+      return rejection === null ? [] : [rejection];
     },
     spotPrices: (region, machineTypes) => spotPricesOf(callsOf(region), machineTypes, components.wallNowMs()),
   };

@@ -138,8 +138,8 @@ export function openAwsClient(library: AwsSdk, init: SdkInit): AwsClient {
       const signer = await client.config.signer(scheme as never);
       const { protocol, hostname, port, host, pathname: path } = url;
       const headers = { host, 'content-type': 'application/x-www-form-urlencoded; charset=utf-8' };
-      const place = { protocol, hostname, path, query: {}, ...(port === '' ? {} : { port: Number(port) }) };
-      return (await signer.sign({ method: 'POST', ...place, headers, body } as never)).headers;
+      const endpointParts = { protocol, hostname, path, query: {}, ...(port === '' ? {} : { port: Number(port) }) };
+      return (await signer.sign({ method: 'POST', ...endpointParts, headers, body } as never)).headers;
     },
   };
 }

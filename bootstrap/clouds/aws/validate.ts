@@ -22,8 +22,8 @@ const invalid = (message: string, hint: string): CloudError => ({ code: 'QUILT_A
 const notFound = (message: string, hint: string): CloudError => ({ code: 'QUILT_AWS_ORDER', message, hint, cause: 'not-found' });
 
 /** Runs the checks that need no API call. */
-export function validateEc2RequestOffline(order: CloudLaunchRequest): readonly CloudError[] {
-  const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = order;
+export function validateEc2RequestOffline(launchRequest: CloudLaunchRequest): readonly CloudError[] {
+  const { region, count, markets, machineTypes, image, userData, meshPort, runId, orderId } = launchRequest;
   const errors: CloudError[] = [];
   if (!isRegion(region))
     errors.push(notFound(`aws has no region '${region}'`, 'use a region name such as us-east-1, without a zone letter'));
@@ -47,7 +47,7 @@ export function validateEc2RequestOffline(order: CloudLaunchRequest): readonly C
 /** Validates a request against the EC2 API. It must have passed `validateEc2RequestOffline`. */
 export async function validateEc2Request(
   call: CallEc2,
-  order: CloudLaunchRequest,
+  launchRequest: CloudLaunchRequest,
   network: AwsNetwork,
   earlier: readonly CloudLaunchRequest[],
 ): Promise<readonly CloudError[]> {
@@ -55,32 +55,36 @@ export async function validateEc2Request(
   // If the first call fails, the others would fail too.
   if (!zones.ok) return [zones.error];
   const names = (zones.value.AvailabilityZones ?? []).flatMap(({ ZoneName }) => ZoneName ?? []);
-  const noZones = order.zones
+  const noZones = launchRequest.zones
     .filter((zone) => !names.includes(zone))
-    .map((zone) => notFound(`aws ${order.region} has no zone '${zone}'`, suggestion(zone, names)));
+    .map((zone) => notFound(`aws ${launchRequest.region} has no zone '${zone}'`, suggestion(zone, names)));
   if (noZones.length > 0) return noZones;
-  const noSubnets = zonesWithoutSubnet(order, network);
+  const noSubnets = zonesWithoutSubnet(launchRequest, network);
   if (noSubnets.length > 0) return noSubnets;
   const checks = await Promise.all([
-    checkInstanceTypes(call, order, network),
-    checkImage(call, order),
-    checkAddressQuota(call, order, earlier),
+    checkInstanceTypes(call, launchRequest, network),
+    checkImage(call, launchRequest),
+    checkAddressQuota(call, launchRequest, earlier),
   ]);
   const errors = checks.flat();
-  return errors.length > 0 ? errors : dryRun(call, order, network);
+  return errors.length > 0 ? errors : dryRun(call, launchRequest, network);
 }
 
-async function checkInstanceTypes(call: CallEc2, order: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
-  const { machineTypes, region } = order;
-  const zones = order.zones.length > 0 ? order.zones : [...new Set(subnets.map(({ zone }) => zone))];
+async function checkInstanceTypes(
+  call: CallEc2,
+  launchRequest: CloudLaunchRequest,
+  { subnets }: AwsNetwork,
+): Promise<readonly CloudError[]> {
+  const { machineTypes, region } = launchRequest;
+  const zones = launchRequest.zones.length > 0 ? launchRequest.zones : [...new Set(subnets.map(({ zone }) => zone))];
   const offers = await offersOf(call, machineTypes);
   if (!offers.ok) return [offers.error];
   return machineTypes.flatMap((type) => {
-    const places = offers.value.get(type) ?? [];
+    const offeredZones = offers.value.get(type) ?? [];
     const hint = `aws ec2 describe-instance-type-offerings --region ${region} --location-type availability-zone`;
-    if (places.length === 0) return [notFound(`aws ${region} has no instance type '${type}'`, hint)];
-    if (zones.length === 0 || zones.some((zone) => places.includes(zone))) return [];
-    return [notFound(`${type} is not offered in ${zones.join(', ')}`, `it is offered in ${places.join(', ')}`)];
+    if (offeredZones.length === 0) return [notFound(`aws ${region} has no instance type '${type}'`, hint)];
+    if (zones.length === 0 || zones.some((zone) => offeredZones.includes(zone))) return [];
+    return [notFound(`${type} is not offered in ${zones.join(', ')}`, `it is offered in ${offeredZones.join(', ')}`)];
   });
 }
 
@@ -114,13 +118,13 @@ async function checkImage(call: CallEc2, { image, region }: CloudLaunchRequest):
 
 async function checkAddressQuota(
   call: CallEc2,
-  order: CloudLaunchRequest,
+  launchRequest: CloudLaunchRequest,
   earlier: readonly CloudLaunchRequest[],
 ): Promise<readonly CloudError[]> {
-  const { address, region } = order;
+  const { address, region } = launchRequest;
   if (address !== 'reserved') return [];
   const sharing = earlier.filter((other) => other.region === region && other.address === 'reserved');
-  const count = sharing.reduce((sum, other) => sum + other.count, order.count);
+  const count = sharing.reduce((sum, other) => sum + other.count, launchRequest.count);
   const room = await elasticIpQuota(call);
   if (!room.ok) return [room.error];
   if (room.value.free >= count) return [];
@@ -150,13 +154,13 @@ export async function accountAttributes(call: CallEc2): Promise<Ec2Result<Readon
 }
 
 /** Dry-runs one instance at the first placement. EC2 reports success as the error DryRunOperation. */
-async function dryRun(call: CallEc2, order: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
-  const [placement] = ec2PlacementsOf(order, subnets);
+async function dryRun(call: CallEc2, launchRequest: CloudLaunchRequest, { subnets }: AwsNetwork): Promise<readonly CloudError[]> {
+  const [placement] = ec2PlacementsOf(launchRequest, subnets);
   if (placement === undefined) return [];
-  const request = buildRunInstancesInput(order, placement, null, `dry-run-${order.runId.slice(0, 40)}`, 1);
+  const request = buildRunInstancesInput(launchRequest, placement, null, `dry-run-${launchRequest.runId.slice(0, 40)}`, 1);
   const result = await call('RunInstances', { ...request, DryRun: true });
   if (!result.ok && result.error.providerCode === 'DryRunOperation') return [];
   if (result.ok) return [];
-  const image = imageOf(order.image, placement.machineType);
+  const image = imageOf(launchRequest.image, placement.machineType);
   return [{ ...result.error, message: `${result.error.message} (dry run of one ${placement.machineType} with ${image})` }];
 }

@@ -110,13 +110,13 @@ export function createComputeApi(
   const turn = limitConcurrency(CONCURRENT_CALLS_MAX);
   const once = async (
     init: GceCallOptions,
-  ): Promise<{ value: unknown } | { error: GceApiError; token?: string } | { refusal: CloudError }> => {
+  ): Promise<{ value: unknown } | { error: GceApiError; token?: string } | { fatalError: CloudError }> => {
     if (init.isWanted?.() === false) return { error: abortedError };
     const token = await tokens.token();
     if (!token.ok) {
       const silent = token.problems.find(({ code }) => code === GCE_UNREACHABLE);
       if (silent !== undefined) return { error: { status: null, reason: 'network', message: silent.message } };
-      return { refusal: gceCredentialsError(init.action, token.problems) };
+      return { fatalError: gceCredentialsError(init.action, token.problems) };
     }
     const url = new URL(`/compute/v1/${init.path}`, endpoint);
     for (const [name, value] of Object.entries(init.query ?? {})) url.searchParams.set(name, value);
@@ -149,7 +149,7 @@ export function createComputeApi(
     for (;;) {
       const done = await turn(() => once(init));
       if ('value' in done) return { ok: true, value: done.value as T };
-      if ('refusal' in done) return { ok: false, error: done.refusal };
+      if ('fatalError' in done) return { ok: false, error: done.fatalError };
       const cause = gceErrorCause(done.error);
       if (cause === 'credentials' && done.token !== undefined && rejectedTokens++ === 0) {
         tokens.invalidate(done.token);

@@ -95,7 +95,7 @@ async function terminate(
     ),
   );
   const terminated = chosen.filter((_machine, index) => results[index] === null).map(({ instance }) => instance.id);
-  const errors = results.filter((refusal) => refusal !== null);
+  const errors = results.filter((error) => error !== null);
   const left = machines.filter(({ instance }) => !terminated.includes(instance.id));
   if (incompleteError !== null) return { terminated, errors: [...errors, incompleteError] };
   if (left.length === 0) return { terminated, errors: [...errors, ...(await releaseGceNetworkResources(context, region, runId))] };

@@ -104,8 +104,8 @@ async function tryCandidates(context: GceContext, state: LaunchState, index: num
   return null;
 }
 
-function failLaunch(state: LaunchState, refusal: CloudError): null {
-  if (!state.hasFatalError) state.errors.push(refusal);
+function failLaunch(state: LaunchState, rejection: CloudError): null {
+  if (!state.hasFatalError) state.errors.push(rejection);
   state.hasFatalError = true;
   return null;
 }
@@ -197,8 +197,8 @@ const pendingInstance = (
 });
 
 /** Spot instances support only one onHostMaintenance policy. Another market may offer the type. */
-const noSpot = (refusal: CloudError): CloudError => ({
-  ...refusal,
+const noSpot = (rejection: CloudError): CloudError => ({
+  ...rejection,
   cause: 'not-found',
   hint: 'Google has no spot instances of this type: use @spot+ to fall back to on-demand, or omit @spot',
 });

@@ -78,7 +78,7 @@ export async function releaseGceNetworkResources(context: GceContext, region: st
   const ours = addresses.value.filter((address) => belongsToRun(runId, address));
   const released = await Promise.all(ours.map(({ name }) => releaseAddress(context, region, name ?? '')));
   const closed = await Promise.all(ruleNamesOf(runId, region).map((name) => deleteRule(context, runId, name)));
-  return [...released, ...closed].filter((refusal) => refusal !== null);
+  return [...released, ...closed].filter((error) => error !== null);
 }
 
 const ruleNamesOf = (runId: string, region: string): string[] => FIREWALL_SUFFIXES.map((suffix) => firewallRuleName(runId, region, suffix));

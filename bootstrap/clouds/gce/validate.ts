@@ -178,8 +178,8 @@ export async function checkRegion(context: GceContext, region: string): Promise<
 }
 
 function machinesFinding(listed: GceResult<GceListing>, region: string): CloudFinding {
-  const refusal = listed.ok ? listed.value.incompleteError : listed.error;
-  if (refusal !== null) return failed('machines', refusal);
+  const error = listed.ok ? listed.value.incompleteError : listed.error;
+  if (error !== null) return failed('machines', error);
   return { name: 'machines', isOk: true, detail: `${listed.ok ? listed.value.machines.length : 0} launched by quilt-swarm in ${region}` };
 }
 

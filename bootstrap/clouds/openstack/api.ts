@@ -89,7 +89,7 @@ const PAGES_MAX = 200;
 type AttemptResult =
   | { readonly value: unknown }
   | { readonly error: OpenStackApiError; readonly token?: string; readonly isLogin?: boolean }
-  | { readonly refusal: CloudError };
+  | { readonly fatalError: CloudError };
 
 export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
   const { provider, region, sessions, interface: endpointInterface, components } = init;
@@ -105,7 +105,7 @@ export function createOpenStackApi(init: OpenStackApiOptions): OpenStackApi {
     for (let tries = 1; ; tries++) {
       const done = await turn(() => once(init, options));
       if ('value' in done) return { ok: true, value: done.value as T };
-      if ('refusal' in done) return { ok: false, error: done.refusal };
+      if ('fatalError' in done) return { ok: false, error: done.fatalError };
       const { error, token = '', isLogin = false } = done;
       const isOldToken = openStackErrorCause(error) === 'credentials' && token !== '' && tries === 1;
       if (isOldToken) sessions.invalidate(token);
@@ -153,21 +153,21 @@ async function once(
   options: OpenStackCallOptions,
 ): Promise<AttemptResult> {
   const { service, method = 'GET', path, query, body, action, isWanted } = options;
-  if (isWanted?.() === false) return { refusal: openStackError(provider, 'vendor', `${action}: canceled`) };
+  if (isWanted?.() === false) return { fatalError: openStackError(provider, 'vendor', `${action}: canceled`) };
   const login = await sessions.get();
   if ('error' in login) return { error: login.error, isLogin: true };
   const { token, endpoints } = login.session;
   const base = service === 'identity' ? sessions.login.url : urlOf(endpoints, service, region, endpointInterface);
-  if (base === null) return { refusal: noEndpoint(provider, region, service, endpoints) };
+  if (base === null) return { fatalError: noEndpoint(provider, region, service, endpoints) };
   const search = new URLSearchParams(query).toString();
   const headers = { 'x-auth-token': token, accept: 'application/json' };
   const content =
     body === undefined ? { headers } : { headers: { ...headers, 'content-type': 'application/json' }, body: JSON.stringify(body) };
   try {
     const signal = AbortSignal.timeout(CALL_MS_MAX);
-    const answer = await fetch(`${base}${path}${search === '' ? '' : `?${search}`}`, { method, redirect: 'error', signal, ...content });
-    const text = await answer.text();
-    if (!answer.ok) return { error: parseOpenStackError(answer.status, text, answer.headers.get('retry-after')), token };
+    const response = await fetch(`${base}${path}${search === '' ? '' : `?${search}`}`, { method, redirect: 'error', signal, ...content });
+    const text = await response.text();
+    if (!response.ok) return { error: parseOpenStackError(response.status, text, response.headers.get('retry-after')), token };
     return { value: text === '' ? null : (JSON.parse(text) as unknown) };
   } catch (error) {
     return { error: networkError(error as Error) };
@@ -184,13 +184,13 @@ async function listPages<T extends { readonly id?: string }>(
   let marker = '';
   for (let page = 0; page < PAGES_MAX; page++) {
     const query = { ...options.query, limit: PAGE_ROWS, ...(marker === '' ? {} : { marker }) };
-    const answer = await call<Readonly<Record<string, unknown>>>({ ...options, query });
-    if (!answer.ok) return answer;
-    const got = (answer.value[key] ?? []) as T[];
+    const response = await call<Readonly<Record<string, unknown>>>({ ...options, query });
+    if (!response.ok) return response;
+    const got = (response.value[key] ?? []) as T[];
     rows.push(...got);
     // Glance returns `next`; Nova and Neutron return KEY_links. A page may have fewer rows than requested.
-    const links = (answer.value[`${key}_links`] ?? []) as ReadonlyArray<{ readonly rel?: string }>;
-    const isMore = answer.value.next !== undefined || links.some(({ rel }) => rel === 'next');
+    const links = (response.value[`${key}_links`] ?? []) as ReadonlyArray<{ readonly rel?: string }>;
+    const isMore = response.value.next !== undefined || links.some(({ rel }) => rel === 'next');
     marker = got.at(-1)?.id ?? '';
     if (marker === '' || !isMore) return { ok: true, value: rows };
   }

@@ -112,8 +112,8 @@ const keyOf = ({ zone, machineType }: NovaPlacement): string => `${zone} ${machi
 
 /** Tries the preferred type in every zone before the next type. */
 function candidatesOf({ zones, machineTypes }: CloudLaunchRequest): readonly NovaPlacement[] {
-  const places = zones.length > 0 ? zones : [null];
-  return machineTypes.flatMap((machineType) => places.map((zone) => ({ zone, machineType })));
+  const candidateZones = zones.length > 0 ? zones : [null];
+  return machineTypes.flatMap((machineType) => candidateZones.map((zone) => ({ zone, machineType })));
 }
 
 interface MissingServer {

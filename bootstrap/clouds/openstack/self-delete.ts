@@ -134,8 +134,8 @@ export async function enableSelfDelete(
   return signal.aborted || first === undefined || first.ok ? [] : [withHint(first.error)];
 }
 
-const withHint = (refusal: CloudError): CloudError => ({
-  ...refusal,
+const withHint = (error: CloudError): CloudError => ({
+  ...error,
   hint: 'the instances are running but cannot delete themselves: a powered-off instance is billed until the launch ends or quilt-swarm reap deletes it',
 });
 
@@ -211,7 +211,7 @@ export async function removeCredentials(context: OpenStackContext, runId: string
   const rows = await credentialsOf(context);
   if (!rows.ok) return [rows.error];
   const mine = rows.value.filter(({ description }) => description === descriptionOf(runId, context.region));
-  return (await Promise.all(mine.map((row) => removeCredential(context, row)))).filter((refusal) => refusal !== null);
+  return (await Promise.all(mine.map((row) => removeCredential(context, row)))).filter((error) => error !== null);
 }
 
 /**

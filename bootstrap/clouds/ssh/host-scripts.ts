@@ -94,8 +94,8 @@ const writeFile = (path: string, text: string): string => `printf %s ${shellQuot
  * The script prints `started`, `running` (already started), `gone` (already exited), `busy NAME` (another instance
  * occupies the host) or `failed REASON`.
  */
-export function startInstanceScript(folder: string, marks: SshInstanceTags, userData: string, killAfterS: number): string {
-  const folderName = instanceFolderName(marks);
+export function startInstanceScript(folder: string, tags: SshInstanceTags, userData: string, killAfterS: number): string {
+  const folderName = instanceFolderName(tags);
   const bins = Object.entries(MOCK_COMMANDS).map(([name, body]) => `${writeFile(`bin/${name}`, `#!/bin/sh\n${body}\n`)} || exit 73`);
   return `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
@@ -107,7 +107,7 @@ export function startInstanceScript(folder: string, marks: SshInstanceTags, user
   ${writeFile('timer.sh', TIMER)} || exit 73
   ${writeFile('power.sh', supervisorScript(folderName, killAfterS))} || exit 73
   ${writeFile('boot.sh', userData)} || exit 73
-  echo ${marks.expiresWallMs} ${shellQuote(marks.machineType)} >marks || exit 73
+  echo ${tags.expiresWallMs} ${shellQuote(tags.machineType)} >marks || exit 73
   env -i PATH="$PWD/bin:/usr/local/bin:/usr/bin:/bin" HOME="$PWD" LANG=C.UTF-8 setsid /bin/sh ./power.sh </dev/null >>output.log 2>&1 9>&- &
   tries=0
   while [ ! -f process ] && [ "$tries" -lt 50 ]; do sleep 0.1; tries=$((tries + 1)); done
@@ -134,14 +134,14 @@ main
  * The script terminates these instances and deletes the folders of the run's dead instances, which contain the ticket.
  * It prints `left NAME` for each instance that survives.
  */
-export const terminateInstancesScript = (folder: string, runId: string, marks: readonly string[]): string => `${SHELL_PRELUDE}main() {
+export const terminateInstancesScript = (folder: string, runId: string, tags: readonly string[]): string => `${SHELL_PRELUDE}main() {
   ${openFolder(folder)}
-  for each in ${marks.join(' ')}; do
+  for each in ${tags.join(' ')}; do
     isAlive "$each" || continue
     if [ -n "$now" ]; then kill -TERM "$group"; else kill -TERM "-$group"; fi
   done
   tries=0
-  for each in ${marks.join(' ')}; do
+  for each in ${tags.join(' ')}; do
     while isAlive "$each" && [ "$tries" -lt 50 ]; do sleep 0.2; tries=$((tries + 1)); done
     if isAlive "$each"; then kill -9 "-$group"; sleep 0.2; fi
     if isAlive "$each"; then sleep 3; fi

@@ -138,8 +138,8 @@ async function launch(request: CloudLaunchRequest, candidates: Map<Host, string>
   const free = listed
     .filter(({ host, found }) => found.ok && !taken.has(`${host.name}/${instanceFolderName(request)}`))
     .map(({ host }) => host);
-  const places = Array.from({ length: Math.max(0, request.count - instances.length) });
-  await mapConcurrently(places, async () => {
+  const slots = Array.from({ length: Math.max(0, request.count - instances.length) });
+  await mapConcurrently(slots, async () => {
     for (let host = free.shift(); host !== undefined && !signal.aborted; host = free.shift()) {
       const started = await start(host, candidates.get(host) as string, request, call);
       if (started.ok) return instances.push(started.value);

@@ -49,7 +49,7 @@ export async function driveSearch(init: DriveRunOptions, prepared: PreparedSearc
   const { node, swarm } = seed;
   const { run, unit } = prepared;
   const { scenario, plan } = run;
-  const sendCommand = (order: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, order));
+  const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
   const searchPlan = searchPlanOf(prepared);
   const pollSearch = node.startSearch(searchPlan);
   let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };

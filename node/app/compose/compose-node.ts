@@ -194,7 +194,8 @@ export async function composeNode(init: ComposeInit): Promise<Result<ComposedNod
     randomSeed: randomBytes(4).readUInt32LE(),
     incarnation: nextIncarnation(dataFolder),
     seal: (draft) => entryCodec.seal(draft, (hash) => self.sign(hash)),
-    verifyCommand: (order) => isSignedCommand(swarm.swarmId, order, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
+    verifyCommand: (command) =>
+      isSignedCommand(swarm.swarmId, command, (bytes, signature) => verifyByKey(swarm.operatorKey, bytes, signature)),
   };
   const node = startNode({
     swarmId: swarm.swarmId,

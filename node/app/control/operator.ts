@@ -91,8 +91,8 @@ export function makeManifest({ runId, scenario, plan, costUsdMax, ...rest }: Man
   };
 }
 
-export const signOperatorCommand = (swarmId: string, operator: Identity, order: OperatorCommand): SignedCommand =>
-  signCommand(swarmId, order, (bytes) => operator.sign(bytes));
+export const signOperatorCommand = (swarmId: string, operator: Identity, command: OperatorCommand): SignedCommand =>
+  signCommand(swarmId, command, (bytes) => operator.sign(bytes));
 
 /** Encodes a signed command for a control request. */
-export const encodeSignedCommand = (order: SignedCommand): string => Buffer.from(encode(order)).toString('base64');
+export const encodeSignedCommand = (command: SignedCommand): string => Buffer.from(encode(command)).toString('base64');

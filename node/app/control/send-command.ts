@@ -27,11 +27,11 @@ export async function sendOperatorCommand(
   if (!key.ok) return key;
   const status = await queryNode<StatusView>(target, { ask: 'status' });
   if (!status.ok) return status;
-  const order = buildCommand(status.value);
-  if (!order.ok) return order;
+  const operatorCommand = buildCommand(status.value);
+  if (!operatorCommand.ok) return operatorCommand;
   const sent = await queryNode<null>(target, {
     ask: 'order',
-    order: encodeSignedCommand(signOperatorCommand(status.value.swarmId, key.value, order.value)),
+    order: encodeSignedCommand(signOperatorCommand(status.value.swarmId, key.value, operatorCommand.value)),
   });
   return sent.ok ? status : sent;
 }

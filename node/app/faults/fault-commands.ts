@@ -94,7 +94,7 @@ function newFault({ board, nodes }: StatusView, name: string, request: BreakRequ
 
 /** Allowed in any phase and without a coordinator, so that healing is never blocked. */
 export function buildHealCommand(status: StatusView, id: string, name: string | null): Result<OperatorCommand> {
-  const names = [...new Set(status.plays?.map((play) => play.name))];
+  const names = [...new Set(status.plays?.map((injection) => injection.name))];
   if (name === null || names.includes(name)) return faultCommandOf(status, { do: 'heal', id, name });
   return fail({ code: 'QUILT_NO_FAULT', message: `the run has no fault '${name}'`, hint: suggestion(name, names) });
 }

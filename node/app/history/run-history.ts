@@ -92,13 +92,13 @@ function runsBelow(folder: string, depth: number): PastRun[] {
 
 /** Applies `read` to each node's copy of a file. Returns an Error if a copy cannot be decompressed. */
 async function storedCopies<T>(
-  order: Pick<FetchRunRequest, 'store' | 'runId' | 'signal'>,
+  fetchRequest: Pick<FetchRunRequest, 'store' | 'runId' | 'signal'>,
   name: string,
   read: (path: string) => T,
 ): Promise<Result<readonly T[]> | Error> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-trend-'));
   try {
-    const fetched = await fetchRun({ ...order, folder, isWanted: (source) => source === name || source === `report/${name}` });
+    const fetched = await fetchRun({ ...fetchRequest, folder, isWanted: (source) => source === name || source === `report/${name}` });
     return fetched.ok ? ok(fetched.value.files.filter(({ isComplete }) => isComplete).map(({ path }) => read(path))) : fetched;
   } catch (error) {
     return error as Error;
@@ -119,7 +119,7 @@ async function storedRun(store: ArtifactStore, runId: string, signal: AbortSigna
   if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
   const submissions = await storedCopies({ store, runId, signal }, RUN_FILES.manifest, submissionIn);
   if (submissions instanceof Error) return ok(run);
-  return submissions.ok ? ok({ ...run, ...submissions.value.find((order) => order !== null) }) : submissions;
+  return submissions.ok ? ok({ ...run, ...submissions.value.find((fetchRequest) => fetchRequest !== null) }) : submissions;
 }
 
 async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>> {

@@ -55,8 +55,12 @@ export async function committeeRequests(
       committee: { uploadKey, host, port, waitS: Math.ceil((waitMs + JOIN_MS_MAX) / 1000) },
     });
     if (!userData.ok) return userData;
-    const order = { ...toCloudLaunchRequest(request, `c${index}`, { ...context, userData: userData.value }), meshPort, bundlePort: port };
-    members.push({ cloud: request.cloud, request: order, uploadKey, identity: makeIdentity() });
+    const launchRequest = {
+      ...toCloudLaunchRequest(request, `c${index}`, { ...context, userData: userData.value }),
+      meshPort,
+      bundlePort: port,
+    };
+    members.push({ cloud: request.cloud, request: launchRequest, uploadKey, identity: makeIdentity() });
   }
   return ok(members);
 }

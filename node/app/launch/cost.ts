@@ -106,25 +106,25 @@ export function costOfLaunch(
   const loadMs = Math.min(durationMs + gracefulStopMs, wallMsMax);
   const runMs = BEFORE_MS + loadMs + AFTER_MS;
   const lateS = (Math.max(runMs, joinWithinMs + loadMs + AFTER_MS) + TIMER_LATE_MS) / 1000;
-  const lifeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
+  const lifetimeMsMax = joinWithinMs + wallMsMax + END_SLACK_MS;
   const committeeExtraMs = requests.some(({ isCommittee }) => isCommittee) ? joinWithinMs + DEFAULT_TIMING.observerWaitMs : 0;
   const orders = requests.map((request) => ({ cloud: request.cloud, request: { ...request, address: addressOf(hasReserved) } }));
-  const rates = orders.map((order) => instanceRate(tables, order));
+  const rates = orders.map((part) => instanceRate(tables, part));
   // Load is distributed by cores. An instance of unknown size counts as one core.
   const weights = orders.map(({ request }, index) => (request.isSeed ? 0 : request.count * (rates[index]?.vcpus ?? 1)));
   const weightAll = weights.reduce((sum, weight) => sum + weight, 0);
   const inputs = orders.map(
-    (order, index): CostInput => ({
-      ...order,
-      runS: (runMs + (order.request.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
-      extraS: order.request.isCommittee ? committeeExtraMs / 1000 : 0,
+    (part, index): CostInput => ({
+      ...part,
+      runS: (runMs + (part.request.isCommittee ? Math.min(BEFORE_MS, joinWithinMs) : 0)) / 1000,
+      extraS: part.request.isCommittee ? committeeExtraMs / 1000 : 0,
       lateS,
       sendS: Math.min(durationMs, wallMsMax) / 1000,
       egressBps,
       endpoints: (endpoints * (weights[index] ?? 0)) / Math.max(1, weightAll),
     }),
   );
-  const paidSMax = (lifeMsMax + TIMER_LATE_MS) / 1000;
+  const paidSMax = (lifetimeMsMax + TIMER_LATE_MS) / 1000;
   const withinS = maxCostUsd === undefined ? paidSMax : lifetimeWithinBudgetS(tables, inputs, { usdMax: maxCostUsd, lifeSMax: paidSMax });
   // A limit that does not even cover the run is rejected later, and does not shorten the lifetime.
   const paidS = withinS < lateS ? paidSMax : withinS;

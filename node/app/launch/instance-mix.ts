@@ -52,10 +52,10 @@ export async function selectInstances(planned: LaunchedPlan, flags: InstanceFlag
       message: '--on and --mix cannot be combined',
       hint: 'either specify the instances with --on, or let --mix choose them',
     });
-  const invalid = flags.mix.find((place) => !/^[a-z][a-z0-9-]*:[A-Za-z0-9][A-Za-z0-9._-]*$/.test(place));
+  const invalid = flags.mix.find((location) => !/^[a-z][a-z0-9-]*:[A-Za-z0-9][A-Za-z0-9._-]*$/.test(location));
   if (invalid !== undefined)
     return fail({ code: 'QUILT_MIX_NEED', message: `invalid --mix ${invalid}`, hint: 'use CLOUD:REGION, for example aws:us-east-1' });
-  const unpriced = flags.mix.filter((place) => !isPriced(place));
+  const unpriced = flags.mix.filter((location) => !isPriced(location));
   if (unpriced.length > 0)
     return fail({
       code: 'QUILT_MIX_NONE',
@@ -68,7 +68,7 @@ export async function selectInstances(planned: LaunchedPlan, flags: InstanceFlag
 
 const pricedRegions = (): string[] =>
   [...currentPrices().values()].flatMap(({ provider, regions }) => regions.map(({ region }) => `${provider}:${region}`));
-const isPriced = (place: string): boolean => pricedRegions().includes(place);
+const isPriced = (location: string): boolean => pricedRegions().includes(location);
 
 const requestOf = ({ offer: { cloud, region, machineType, market }, machines }: Mix['parts'][number]): LaunchRequest => ({
   cloud,
@@ -110,7 +110,7 @@ async function mixFor(planned: LaunchedPlan, flags: InstanceFlags): Promise<Resu
 }
 
 /** Returns one area per set of constraints. Only the vendor and region labels can be satisfied by a provider. */
-function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (shards: typeof plan.shards) => number): Result<MixArea[]> {
+function areasOf({ plan }: LaunchedPlan, locations: readonly string[], coresOf: (shards: typeof plan.shards) => number): Result<MixArea[]> {
   const constrained = Map.groupBy(
     plan.shards.filter(({ constraints }) => Object.keys(constraints).length > 0),
     ({ constraints }) => JSON.stringify(Object.entries(constraints).sort()),
@@ -128,13 +128,13 @@ function areasOf({ plan }: LaunchedPlan, places: readonly string[], coresOf: (sh
         hint: '--mix supports only the vendor and region labels: specify the instances with --on',
       });
     }
-    const fits = (place: string): boolean => {
-      const [cloud, region] = place.split(':');
+    const fits = (location: string): boolean => {
+      const [cloud, region] = location.split(':');
       return (wanted.get('vendor') ?? cloud) === cloud && (wanted.get('region') ?? region) === region;
     };
     const name = [...wanted].map(([label, value]) => `${label} ${value}`).join(', ');
     const endpoints = shards.reduce((sum, { kind, activeMax }) => sum + (kind === 'endpoints' ? activeMax : 0), 0);
-    areas.push({ name, regions: places.filter(fits), cores: coresOf(shards), endpoints });
+    areas.push({ name, regions: locations.filter(fits), cores: coresOf(shards), endpoints });
   }
   return problems.length > 0 ? fail(...problems) : ok(areas);
 }

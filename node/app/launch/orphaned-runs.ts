@@ -50,7 +50,7 @@ export async function scanForRuns(places: readonly FleetRegion[], journals: Laun
   const runs = [...new Set([...recorded.keys(), ...tagged.keys()])].map((runId) =>
     toOrphanCandidate(runId, recorded.get(runId), tagged.get(runId)),
   );
-  return { runs, scanned, problems: [...problems, ...results.flatMap((look) => look.problems)] };
+  return { runs, scanned, problems: [...problems, ...results.flatMap((scan) => scan.problems)] };
 }
 
 export function toOrphanCandidate(runId: string, record: LaunchRecord | undefined, tagged: readonly TaggedRun[] = []): OrphanCandidate {

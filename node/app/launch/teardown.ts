@@ -57,8 +57,8 @@ export function createLaunchTeardown(fleet: FleetComponents, record: FleetRecord
   let ending: Promise<readonly Problem[]> | null = null;
   const endAll = async (): Promise<readonly Problem[]> => {
     open?.cancel();
-    const answered = open && (await Promise.race([open.completed, fleet.sleep(CANCEL_MS_MAX)]));
-    return terminateFleet(fleet, answered ? answered.record : record);
+    const delivered = open && (await Promise.race([open.completed, fleet.sleep(CANCEL_MS_MAX)]));
+    return terminateFleet(fleet, delivered ? delivered.record : record);
   };
   const now = (): Promise<readonly Problem[]> => {
     hurried.resolve();

@@ -50,10 +50,10 @@ export class GroupRun {
     this.#report(event);
   };
 
-  start(scope: SessionScope, life: PlannedSession): void {
+  start(scope: SessionScope, session: PlannedSession): void {
     this.#group = scope.group;
     this.#report({ kind: 'endpoint', state: 'started' });
-    this.#running = startSession({ ...scope, group: this.#observed(scope.group) }, life, scope.timers.nowMs(), () => {
+    this.#running = startSession({ ...scope, group: this.#observed(scope.group) }, session, scope.timers.nowMs(), () => {
       this.#running = null;
       this.#report({ kind: 'endpoint', state: 'ended' });
       this.#settled.resolve();

@@ -37,20 +37,20 @@ export function createSingleMeeting(init: Omit<MeetingRegistryInit, 'send' | 'tr
     wasAccepted ||= event.kind === 'message' && event.direction === 'received' && SUCCESS_STATUS.test(event.summary);
     log.add(phase, event);
   };
-  const desk = createMeetingRegistry({ ...init, send, trace });
+  const registry = createMeetingRegistry({ ...init, send, trace });
   return {
     provision() {
-      desk.provision('once', [0]);
+      registry.provision('once', [0]);
       return provisioned.promise;
     },
-    facts: () => desk.factsOf(0),
+    facts: () => registry.factsOf(0),
     async tearDown() {
       phase = TEARDOWN;
-      const facts = desk.factsOf(0);
+      const facts = registry.factsOf(0);
       if (facts === null) tornDown.resolve(true);
-      else desk.teardown('once', [facts]);
+      else registry.teardown('once', [facts]);
       const isRemoved = await tornDown.promise;
-      await desk.close();
+      await registry.close();
       return isRemoved;
     },
   };

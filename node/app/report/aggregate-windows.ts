@@ -46,10 +46,10 @@ function groupsIn(
 }
 
 function createGroupConsumer(
-  fold: RunAggregation,
+  aggregation: RunAggregation,
   { terms, onWindow }: AggregateWindowsOptions,
 ): (group: readonly DecodedWindow[]) => void {
-  const { aggregate } = fold;
+  const { aggregate } = aggregation;
   const openSeconds = new Set<number>();
   return (group) => {
     if (group.some(({ node, window }) => hasWindow(aggregate, node, window.number))) {
@@ -58,7 +58,7 @@ function createGroupConsumer(
     }
     for (const { node, window } of group) {
       addWindowToAggregate(aggregate, node, window);
-      onWindow(node, collectWindowData(fold, node, window, terms.possible));
+      onWindow(node, collectWindowData(aggregation, node, window, terms.possible));
       openSeconds.add(Math.floor(window.startMs / 1000));
     }
     if (openSeconds.size > OPEN_SECONDS_MAX) {
@@ -68,10 +68,10 @@ function createGroupConsumer(
   };
 }
 
-export function aggregateWindows(fold: RunAggregation, init: AggregateWindowsOptions): void {
-  const { aggregate, flaws, premises } = fold;
+export function aggregateWindows(aggregation: RunAggregation, init: AggregateWindowsOptions): void {
+  const { aggregate, flaws, premises } = aggregation;
   const { members, possible } = init.terms;
-  const take = createGroupConsumer(fold, init);
+  const take = createGroupConsumer(aggregation, init);
   const isUnknownNode = (node: string): boolean => members.size > 0 && !members.has(node);
   const isSuspect = ({ node, window }: DecodedWindow): boolean => isUnknownNode(node) || isOutsideRunTime(window, possible);
   const isNew = (node: string, number: number): boolean => !init.isCopy || !hasWindow(aggregate, node, number);

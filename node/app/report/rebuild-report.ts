@@ -91,7 +91,7 @@ export const isNotEvaluatedMessage = (endMessage: string): boolean =>
 
 /** Only nodes that took part in a fault have a known name. */
 function partialNodes({ nodes }: Aggregate, plays: readonly Injection[]): NodeFacts[] {
-  const hosts = new Map(plays.flatMap((play) => play.hosts.map((host) => [host.node, host])));
+  const hosts = new Map(plays.flatMap((injection) => injection.hosts.map((host) => [host.node, host])));
   return [...nodes.keys()].sort().map((node) => ({
     node,
     name: hosts.get(node)?.name ?? node.slice(-8),

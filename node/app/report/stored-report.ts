@@ -102,10 +102,10 @@ async function rebuild(
   const names = new Map(summary.nodes.map(({ node, name }) => [node, name]));
   const surveyed = await auditRunArtifacts({ store, runId, roster: [...new Set([...names.keys(), ...nodes])], signal });
   if (!surveyed.ok) return surveyed;
-  const place = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
+  const storeFiles = [{ what: 'artifact store', path: `${store.address}/${runId}` }];
   return ok({
     ...rebuilt.value,
-    summary: { ...withArtifacts(summary, artifactsSummary(store.address, surveyed.value, names)), files: place },
+    summary: { ...withArtifacts(summary, artifactsSummary(store.address, surveyed.value, names)), files: storeFiles },
   });
 }
 

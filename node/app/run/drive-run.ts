@@ -75,7 +75,7 @@ export async function driveRun(
   openConsole: OpenConsole,
 ): Promise<ExitName> {
   const { node, swarm } = seed;
-  const sendCommand = (order: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, order));
+  const sendCommand = (command: OperatorCommand): void => node.submitCommand(signOperatorCommand(swarm.swarmId, swarm.operator, command));
   if (prepared !== null) {
     const { scenario, plan, takeBundle } = prepared;
     const bundleHash = node.putBundle(takeBundle());
@@ -185,7 +185,7 @@ function handsOver(node: NodeProcess, print: (text: string) => void): boolean {
 interface StopperInit {
   readonly node: NodeProcess;
   readonly runId: string;
-  readonly sendCommand: (order: OperatorCommand) => void;
+  readonly sendCommand: (command: OperatorCommand) => void;
   readonly print: (text: string) => void;
   readonly after: RuntimeClock['after'];
   readonly managed: ManagedNodes | null;

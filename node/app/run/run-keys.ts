@@ -9,7 +9,7 @@ import type { StatusView } from '../../runtime/control-handler.ts';
 export interface RunKeysInit {
   readonly runId: string | (() => string);
   /** Signs the command and submits it to the swarm. */
-  readonly sendCommand: (order: OperatorCommand) => void;
+  readonly sendCommand: (command: OperatorCommand) => void;
   /** Returns null while the status is unknown. */
   readonly status: () => StatusView | null;
   /** Handles Ctrl-C, which raw mode delivers as a key instead of a signal. */

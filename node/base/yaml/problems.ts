@@ -13,9 +13,11 @@ const RESET = '\u001b[0m';
 export function renderProblem(problem: Problem, withColor = false): string {
   const paint = (code: string, text: string): string => (withColor && text !== '' ? `${code}${text}${RESET}` : text);
   const position = problem.line === undefined ? '' : `:${problem.line}:${problem.column ?? 1}`;
-  const place = problem.file === undefined ? '' : sanitizeLine(`${problem.file}${position}`);
+  const location = problem.file === undefined ? '' : sanitizeLine(`${problem.file}${position}`);
   const hint = problem.hint === undefined ? '' : paint(DIM, `(${sanitizeLine(problem.hint)})`);
-  return [paint(RED, place), sanitizeLine(problem.key ?? ''), sanitizeLine(problem.message), hint].filter((part) => part !== '').join('  ');
+  return [paint(RED, location), sanitizeLine(problem.key ?? ''), sanitizeLine(problem.message), hint]
+    .filter((part) => part !== '')
+    .join('  ');
 }
 
 /** Formats an informational note about a file. */

@@ -75,11 +75,11 @@ function openFile(text: string, isGate: boolean): Result<(compared: Compared) =>
 
 async function readRuns(named: readonly string[], flags: Flags): Promise<Result<readonly ComparedRun[]>> {
   const { baseline } = flags;
-  const [place = LATEST_RUN, ...more] = named;
+  const [runPath = LATEST_RUN, ...more] = named;
   const runs: Result<ComparedRun>[] = [];
   if (baseline !== undefined)
-    runs.push(await withBaselineStore(flags, readStartRecord(place)?.scenario, (shelf) => readBaseline(shelf, baseline)));
-  for (const where of [place, ...more]) runs.push(await readRun(where, flags));
+    runs.push(await withBaselineStore(flags, readStartRecord(runPath)?.scenario, (store) => readBaseline(store, baseline)));
+  for (const where of [runPath, ...more]) runs.push(await readRun(where, flags));
   return allOf(runs);
 }
 

@@ -342,8 +342,8 @@ async function validateWithProviders(
   flags: LaunchFlags,
 ): Promise<readonly Problem[]> {
   const parts = requests.map((request, index) => {
-    const order = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
-    return { cloud: request.cloud, request: order };
+    const launchRequest = toCloudLaunchRequest(request, index, { runId: 'check', userData: '', lifeMs: flags.joinWithin, flags });
+    return { cloud: request.cloud, request: launchRequest };
   });
   return validateParts((name) => clouds.cloudOf(name), parts);
 }

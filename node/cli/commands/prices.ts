@@ -26,7 +26,7 @@ interface CloudRegion {
 
 async function prices({ refresh, json }: Flags): Promise<void> {
   const problems: Problem[] = [];
-  for (const place of refresh) problems.push(...(await refreshRegion(place)));
+  for (const location of refresh) problems.push(...(await refreshRegion(location)));
   if (problems.length > 0) return finishWithProblems(problems);
   const tables = [...currentPrices().values()].filter(({ isOwn }) => isOwn !== true);
   if (json) return out(JSON.stringify(tables));
@@ -34,7 +34,7 @@ async function prices({ refresh, json }: Flags): Promise<void> {
   for (const table of tables) {
     print(`${table.provider}, prices as of ${ageOf(table.asOf)}. ${table.note}`);
     print(`  from ${table.source}`);
-    for (const place of table.regions) printRegion(table, place, spotDays);
+    for (const location of table.regions) printRegion(table, location, spotDays);
   }
 }
 
@@ -45,8 +45,8 @@ function ageOf(asOf: string): string {
   return months === 0 ? asOf : `${asOf} (${formatAgeMonths(months)})`;
 }
 
-function printRegion(table: PriceTable, place: RegionPrice, spotDays: ReadonlyMap<string, string>): void {
-  const { region, asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth } = place;
+function printRegion(table: PriceTable, location: RegionPrice, spotDays: ReadonlyMap<string, string>): void {
+  const { region, asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth } = location;
   const disk = diskUsdPerGBMonth === undefined ? '' : `, disk ${diskUsdPerGBMonth} USD per GB-month`;
   const age = asOf === undefined ? '' : `, as of ${ageOf(asOf)}`;
   print(`  ${region}: traffic ${egressUsdPerGB} USD per GB, public address ${addressUsdPerHour} USD per hour${disk}${age}`);

@@ -34,8 +34,8 @@ import { searchResultsOf, sizingExitOf } from '../../results/capacity/results.ts
 import type { Sizing } from '../../results/capacity/types.ts';
 import { sizePage } from '../../results/render/html/size-page.ts';
 import { sum } from '../../stats/numbers.ts';
-import { launch, command as launchVerb } from './launch.ts';
-import { type RawRunFlags, runPrepared, command as runVerb } from './run.ts';
+import { launch, command as launchCommand } from './launch.ts';
+import { command as localRunCommand, type RawRunFlags, runPrepared } from './run.ts';
 
 type Flags = RawRunFlags & SearchFlags & JoinedFlags & LaunchFlags & OwnFlags;
 
@@ -58,7 +58,7 @@ async function reportResult(
   folder: string,
   flags: Flags,
 ): Promise<ExitName> {
-  const answers = searchResultsOf(steps, flags.need);
+  const searchResults = searchResultsOf(steps, flags.need);
   const hasRunFailed = ending === 'swarm-failed' && left.exit !== 'stoppedByOperator' && left.exit !== 'pass';
   const sizing: Sizing = {
     sizingVersion: 1,
@@ -66,9 +66,9 @@ async function reportResult(
     unit: search.unit,
     upTo: flags.upTo,
     ending,
-    ...answers,
+    ...searchResults,
     steps,
-    generator: await generatorSize(search, { steps, split }, flags.need ?? answers.carries?.load ?? 0, flags.mix),
+    generator: await generatorSize(search, { steps, split }, flags.need ?? searchResults.carries?.load ?? 0, flags.mix),
     notes: [...search.notes, ...(hasRunFailed ? [`The run ended: ${left.message}`] : [])],
   };
   const json = JSON.stringify(sizing);
@@ -147,7 +147,7 @@ function swarmProblems(cli: Command): Problem[] {
 export function command(): Command {
   const shared = runFlags();
   const collect = (text: string, all: readonly string[]): string[] => [...all, text];
-  const launches = launchVerb();
+  const launches = launchCommand();
   const cli: Command = new Command('size')
     .description('find the highest load that passes the thresholds; the search overloads the target')
     .addArgument(new PathArgument('<scenario>', 'scenario file or target URL').argParser(scenarioArgument))
@@ -193,7 +193,7 @@ export function command(): Command {
       const problems = swarmProblems(cli);
       if (problems.length > 0) return finishWithProblems(problems);
       // The other flags of `run` and `launch` keep their defaults.
-      const flags = { ...launches.opts(), ...runVerb().opts(), ...own };
+      const flags = { ...launches.opts(), ...localRunCommand().opts(), ...own };
       return startWith(flags, (extras) => size(file, flags, extras));
     });
   for (const option of launches.options) if (LAUNCH_FLAGS.includes(option.long ?? '')) cli.addOption(option);

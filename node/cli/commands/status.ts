@@ -79,8 +79,8 @@ async function watchLive(target: ControlTarget, where: string | undefined, flags
     },
   });
   let isInterrupted = false;
-  const sendCommand = (order: OperatorCommand): void => {
-    sendOperatorCommandTo(where, flags.key, () => ok(order)).then((given) => {
+  const sendCommand = (operatorCommand: OperatorCommand): void => {
+    sendOperatorCommandTo(where, flags.key, () => ok(operatorCommand)).then((given) => {
       for (const { message, hint } of given.ok ? [] : given.problems) dashboard.print(`${message}  (${hint ?? ''})`);
     });
   };

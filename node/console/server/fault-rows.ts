@@ -9,9 +9,9 @@ import type { FaultRow, FaultTypeRow } from '../protocol.ts';
 /** Maximum number of hosts per fault, to keep the once-per-second state small. */
 const HOSTS_MAX = 12;
 
-export function faultRowOf(play: Injection, t0SwarmMs: number): FaultRow {
-  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = play;
-  const hosts = byUrgency(play.hosts).slice(0, HOSTS_MAX);
+export function faultRowOf(injection: Injection, t0SwarmMs: number): FaultRow {
+  const { id, name, type, text, isByHand, round, dueSwarmMs, forMs, skipped, settled } = injection;
+  const hosts = byUrgency(injection.hosts).slice(0, HOSTS_MAX);
   return {
     id,
     name,
@@ -19,15 +19,15 @@ export function faultRowOf(play: Injection, t0SwarmMs: number): FaultRow {
     text,
     isByHand,
     round,
-    when: play.when ?? '',
-    where: play.where ?? '',
+    when: injection.when ?? '',
+    where: injection.where ?? '',
     atMs: dueSwarmMs === null ? null : dueSwarmMs - t0SwarmMs,
     forMs,
-    state: stateOfInjection(play),
+    state: stateOfInjection(injection),
     isSteady: settled?.isSteady ?? null,
     why: skipped?.why ?? settled?.why ?? '',
     hosts: hosts.map((host) => ({ name: host.name, state: host.state, text: hostResultText(host, forMs === 0), commands: host.commands })),
-    hostsLeftOut: play.hosts.length - hosts.length,
+    hostsLeftOut: injection.hosts.length - hosts.length,
   };
 }
 

@@ -91,8 +91,8 @@ const flagsOf = (
 
 /** Returns the arguments that `plan` and `launch` share. */
 export function planArgs({ on, mix, spotSharePercent }: InstancesRequest): readonly string[] {
-  const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
-  return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((place) => ['--mix', place]), ...share];
+  const spotArgs = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
+  return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((location) => ['--mix', location]), ...spotArgs];
 }
 
 export const launchArgs = (machines: InstancesRequest): readonly string[] => [

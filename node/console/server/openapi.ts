@@ -43,7 +43,7 @@ const referTo = (schema: z.ZodType): Json => {
 };
 
 /** Converts the fields of a path or query schema to OpenAPI parameters. */
-function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): Json[] {
+function parametersOf(schema: z.ZodType | undefined, location: 'path' | 'query'): Json[] {
   if (schema === undefined) return [];
   const { properties = {}, required = [] } = z.toJSONSchema(schema, {
     io: 'input',
@@ -51,7 +51,7 @@ function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): J
   });
   return Object.entries(properties).map(([name, field]) => {
     const { description, ...rest } = field as Json;
-    return { name, in: place, required: place === 'path' || required.includes(name), description, schema: rest };
+    return { name, in: location, required: location === 'path' || required.includes(name), description, schema: rest };
   });
 }
 

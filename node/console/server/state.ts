@@ -55,7 +55,7 @@ export function liveStateOf(status: StatusView, wallMs: number, isOneMachine: bo
     latencyByPlace,
     coordinator: nodes.find(({ node }) => node === coordinator)?.name ?? null,
     nodes: nodes.map((node) => rowOf(node, coordinator)),
-    ...(status.plays === undefined ? {} : { faults: status.plays.map((play) => faultRowOf(play, t0SwarmMsOf(status))) }),
+    ...(status.plays === undefined ? {} : { faults: status.plays.map((injection) => faultRowOf(injection, t0SwarmMsOf(status))) }),
     factor: scales.filter(({ group }) => group === '*').at(-1)?.factor ?? 1,
     factors: factorsOf(
       board.groups.map(({ group }) => group),

@@ -71,8 +71,8 @@ function warnings(options: H323Options): Problem[] {
 function targetsOf(options: H323Options): string[] {
   const { server, gatekeeper } = parseServerAddresses(options);
   const callee = server !== null && isLiteral(options.call) ? parseCallee(options.call, server, server.host) : null;
-  return [server, gatekeeper, callee?.address].flatMap((place) =>
-    place ? [`${uriHost(place.host)}:${place.port}`, `${uriHost(place.host)}:*`] : [],
+  return [server, gatekeeper, callee?.address].flatMap((hostPort) =>
+    hostPort ? [`${uriHost(hostPort.host)}:${hostPort.port}`, `${uriHost(hostPort.host)}:*`] : [],
   );
 }
 

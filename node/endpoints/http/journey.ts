@@ -63,8 +63,8 @@ export class JourneyEndpoint implements Endpoint {
   handleEvent(): void {
     const { signal, graceMs } = this.#context;
     this.#leaveMs = this.#group.transport.clock.nowMs();
-    const share = this.#group.journeys.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
-    this.#caller.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * share);
+    const graceFraction = this.#group.journeys.after.length === 0 ? GRACE_FRACTION : GRACE_FRACTION_WITH_AFTER;
+    this.#caller.leaveBy(signal.reason === 'now' ? this.#leaveMs : this.#leaveMs + graceMs * graceFraction);
   }
 
   cut(): void {

@@ -223,7 +223,7 @@ export class SignalingClient {
     const opening = this.expectResponse('connect');
     const listener: WebSocketListener = {
       onOpen: () => opening.resolve(),
-      onRefused: (refusal) => opening.reject(new VisitError(refusal)),
+      onRefused: (rejection) => opening.reject(new VisitError(rejection)),
       onMessage: (data) => void this.attempt(() => onMessage(data)),
       onPong() {},
       onClosed: ({ code, example, fields }) => onError(visitTargetError(`closed-${code}`, `signaling connection ${example}`, fields)),
@@ -232,8 +232,8 @@ export class SignalingClient {
     const connect = connectorFor(link.proxy === null ? 'prompt' : 'ws', { options, link, subprotocols, clock, trace: transport.trace });
     try {
       admitTarget(url);
-      const place = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
-      this.#socket = connect({ url, headers: withCookies(headers, place, cookies, clock.nowMs()) }, listener);
+      const urlParts = splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
+      this.#socket = connect({ url, headers: withCookies(headers, urlParts, cookies, clock.nowMs()) }, listener);
     } catch (error) {
       const { name, message } = error as Error;
       opening.reject(visitGeneratorError(name === 'TargetRefused' ? 'target-refused' : 'invalid-request', message));

@@ -63,8 +63,8 @@ function dispatchOf(pass: SchedulingPass, record: InjectionRecord, dueMs: number
 
 /** Returns when a round ended, including the wait for the steady state, or null if it has not ended. */
 function roundEndMs({ state, faultSchedule }: SchedulingPass, record: InjectionRecord): number | null {
-  const play = injectionOf(state, record);
-  return faultSchedule.steady.length > 0 && wasApplied(play) ? (play.settled?.atSwarmMs ?? null) : injectionEndMs(play);
+  const injection = injectionOf(state, record);
+  return faultSchedule.steady.length > 0 && wasApplied(injection) ? (injection.settled?.atSwarmMs ?? null) : injectionEndMs(injection);
 }
 
 /**
@@ -123,11 +123,11 @@ function maybeSettle(pass: SchedulingPass, fault: PlannedFault): RecoveryReport[
   const { state, faultSchedule, fromMs, term } = pass;
   const { last } = roundsOf(pass, fault);
   if (last === undefined || last.settled !== null || faultSchedule.steady.length === 0) return [];
-  const play = injectionOf(state, last);
-  const endMs = injectionEndMs(play) ?? Number.POSITIVE_INFINITY;
+  const injection = injectionOf(state, last);
+  const endMs = injectionEndMs(injection) ?? Number.POSITIVE_INFINITY;
   const isOver = state.chain.endReason === 'completed';
   // The later rounds of a search are not required to recover.
-  if (!wasApplied(play) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
+  if (!wasApplied(injection) || (fromMs < endMs && (!isOver || (last.round ?? 1) > 1))) return [];
   const { violation, hasNoSamples } = fromMs < endMs ? NOT_OBSERVED : pass.steady;
   const isLast = isOver || (fromMs >= endMs + fault.recoverMsMax && !(hasNoSamples && pass.isEarly));
   if (violation !== null && !isLast) return [];

@@ -96,10 +96,10 @@ function applyCommand(faultState: FaultState, order: FaultCommand, lamport: numb
   }
 }
 
-function applyDispatch(record: InjectionRecord, cue: FaultDispatch, lamport: number): void {
-  if (record.dispatch === null || record.dispatch.skipped !== null) record.dispatch = cue;
+function applyDispatch(record: InjectionRecord, dispatch: FaultDispatch, lamport: number): void {
+  if (record.dispatch === null || record.dispatch.skipped !== null) record.dispatch = dispatch;
   record.lamport = Math.min(record.lamport, lamport);
-  for (const node of cue.nodes) if (!record.nodes.has(node)) record.nodes.set(node, []);
+  for (const node of dispatch.nodes) if (!record.nodes.has(node)) record.nodes.set(node, []);
 }
 
 function read({ facts, chain, coordinators }: NodeState): FaultState {

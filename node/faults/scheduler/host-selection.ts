@@ -39,7 +39,7 @@ export function matchingNodes(state: NodeState, fault: Fault, seed: number): Nod
 export const rejectionBy = (state: NodeState, node: NodeId, { name }: Fault): string | undefined =>
   faultStateOf(state)
     .preflightReports.get(node)
-    ?.refusals.find((refusal) => refusal.name === name)?.why;
+    ?.refusals.find((rejection) => rejection.name === name)?.why;
 
 /** Returns true if the swarm survives the loss of all nodes dispatched for this injection. */
 export const canSwarmSurvive = (state: NodeState, id: string): boolean =>
@@ -98,12 +98,12 @@ export function startBlockerOf(state: NodeState, { faults, scoutsExpected }: Fau
     if ('count' in fault.pick && count < fault.pick.count) return waiting(`scouts: ${fault.name} has ${count} of ${fault.pick.count}`);
   }
   for (const { node } of scouts) {
-    const answer = preflightReports.get(node);
-    const isCurrent = answer !== undefined && answer.faults === faults.length && answer.scouts >= scouts.length - 1;
+    const report = preflightReports.get(node);
+    const isCurrent = report !== undefined && report.faults === faults.length && report.scouts >= scouts.length - 1;
     if (!isCurrent) return waiting(`${nodeName(state, node)} to report which faults it allows`);
   }
-  const refusals = faults.flatMap((fault) => rejectionsOf(state, fault));
-  return refusals.length === 0 ? null : { text: refusals.join('; '), isRejection: true };
+  const rejections = faults.flatMap((fault) => rejectionsOf(state, fault));
+  return rejections.length === 0 ? null : { text: rejections.join('; '), isRejection: true };
 }
 
 const LISTENER = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)/;

@@ -19,7 +19,7 @@ const options = withShortForm(
   coresSchema,
   z.strictObject({
     cores: coresSchema.default('all'),
-    load: percentageSchema.refine((share) => share >= 0.01, 'at least 1%').prefault('100%'),
+    load: percentageSchema.refine((ratio) => ratio >= 0.01, 'at least 1%').prefault('100%'),
     within: nameSchema.optional(),
   }),
 );

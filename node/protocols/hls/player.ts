@@ -77,9 +77,9 @@ export class HlsPlayer {
   #end: PlayerEnd | null = null;
   #onPlaylistLoaded: () => void = () => {};
 
-  constructor(config: PlayerConfig, place: SplitUrl, sink: PlayerSink) {
+  constructor(config: PlayerConfig, playlistUrl: SplitUrl, sink: PlayerSink) {
     this.#config = config;
-    this.#base = playlistBaseOf(place, [], null);
+    this.#base = playlistBaseOf(playlistUrl, [], null);
     this.#sink = sink;
     this.#playback = new Playback(sink);
     this.#media = config.openChannel();

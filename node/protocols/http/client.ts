@@ -29,7 +29,7 @@ export class HttpClient implements ExchangeOwner {
   #options: HttpSendOptions | null = null;
   /** The request as given, without the cookies from the jar. */
   #request: HttpRequest | null = null;
-  #resolve: (answer: HttpResponse) => void = () => {};
+  #resolve: (response: HttpResponse) => void = () => {};
   #leaveByMs = Number.POSITIVE_INFINITY;
 
   constructor(init: HttpClientInit) {

@@ -44,7 +44,7 @@ function searchedText(body: HttpRequest['body']): string {
   if (typeof body === 'string') return body.slice(0, REQUEST_BODY_LENGTH_MAX);
   return [body ?? []]
     .flat()
-    .map((piece) => piece.toString('utf8', 0, REQUEST_BODY_LENGTH_MAX))
+    .map((chunk) => chunk.toString('utf8', 0, REQUEST_BODY_LENGTH_MAX))
     .join('');
 }
 

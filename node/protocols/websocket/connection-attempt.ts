@@ -64,7 +64,7 @@ export class ConnectionAttempt implements WebSocketListener {
   /** Kept only until the connection is open. */
   #url = '';
   /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
-  #silence: { heardMs: number; look: TimerEntry } | null = null;
+  #silence: { receivedMs: number; timer: TimerEntry } | null = null;
   #hasFailed = false;
   #isOver = false;
   /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
@@ -137,7 +137,7 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   onMessage(data: Buffer, atMs: number): void {
-    if (this.#silence !== null) this.#silence.heardMs = atMs;
+    if (this.#silence !== null) this.#silence.receivedMs = atMs;
     this.#session?.receive(data, atMs);
     const { disconnectMessage } = this.#group.compiled;
     if (data.length === disconnectMessage?.length && data.toString() === disconnectMessage) {
@@ -148,18 +148,18 @@ export class ConnectionAttempt implements WebSocketListener {
   }
 
   onPong(data: Buffer, atMs: number): void {
-    if (this.#silence !== null) this.#silence.heardMs = atMs;
+    if (this.#silence !== null) this.#silence.receivedMs = atMs;
     this.#session?.pong(data, atMs);
   }
 
   #watchSilence(lastReceivedMs: number, silenceMsMax: number): void {
     const timer = this.#group.clock.at(lastReceivedMs + silenceMsMax, () => {
       if (this.#silence === null || this.#init.context.leaving !== null) return;
-      if (this.#silence.heardMs > lastReceivedMs) return this.#watchSilence(this.#silence.heardMs, silenceMsMax);
+      if (this.#silence.receivedMs > lastReceivedMs) return this.#watchSilence(this.#silence.receivedMs, silenceMsMax);
       this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
       this.#end('lost');
     });
-    this.#silence = { heardMs: lastReceivedMs, look: timer };
+    this.#silence = { receivedMs: lastReceivedMs, timer: timer };
   }
 
   onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {
@@ -189,7 +189,7 @@ export class ConnectionAttempt implements WebSocketListener {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#setTimer(null);
-    if (this.#silence !== null) this.#group.clock.cancel(this.#silence.look);
+    if (this.#silence !== null) this.#group.clock.cancel(this.#silence.timer);
     this.#connection?.destroy();
     this.#session?.close(end === 'left');
     this.#owner.onAttemptEnd(end);

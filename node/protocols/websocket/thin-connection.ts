@@ -53,7 +53,7 @@ interface Opening {
   readonly init: WebSocketConnectionInit;
   readonly accept: string;
   /** Set if the handshake was rejected and the response body is still awaited. */
-  refusal: ConnectFailure | null;
+  connectFailure: ConnectFailure | null;
   /** The part of the response received so far. */
   head: Buffer;
 }
@@ -83,7 +83,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     this.#timer = clock.at(clock.nowMs() + options.connectTimeout, () =>
       this.#refuse(timeoutFailure(this.pending, options.connectTimeout)),
     );
-    this.#opening = { init, accept, refusal: null, head: Buffer.alloc(0) };
+    this.#opening = { init, accept, connectFailure: null, head: Buffer.alloc(0) };
     this.#stream = group.streamsFor(isSecure).open({ host: hostname, port, link: isSecure ? link : null, first: head }, this);
   }
 
@@ -135,7 +135,7 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     if (this.#isOver) return;
     if (this.#pendingClose !== null) return this.#closed(this.#pendingClose);
     if (this.#opening === null) return this.#closed(closedByTarget(this.#host, CLOSE.abnormal, ''));
-    this.#refuse(this.#opening.refusal ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
+    this.#refuse(this.#opening.connectFailure ?? (error === null ? CLOSED_EARLY : networkFailure(error, this.pending)));
   }
 
   #readResponse(bytes: Buffer, opening: Opening): void {
@@ -160,8 +160,8 @@ export class ThinConnection implements WebSocketConnection, ByteStreamListener, 
     const failure = statusFailure(opening.init, this.#host, response);
     if (!response.isBodyDue || bytes.length > handshakeResponse.length + EXCERPT_SOURCE_BYTES) return this.#refuse(failure);
     opening.head = Buffer.from(bytes);
-    if (opening.refusal !== null) return;
-    opening.refusal = failure;
+    if (opening.connectFailure !== null) return;
+    opening.connectFailure = failure;
     const { clock } = this.#group;
     this.#cancelTimer();
     this.#timer = clock.at(clock.nowMs() + REJECTION_BODY_MS_MAX, () => this.#refuse(failure));

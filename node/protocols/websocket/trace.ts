@@ -27,10 +27,10 @@ export function tracedConnect(connect: WebSocketConnector, trace: Trace, subprot
         response(101, fields as IncomingHttpHeaders);
         listener.onOpen(atMs, fields);
       },
-      onRefused(refusal) {
-        if (refusal.response !== undefined) response(refusal.response.status, refusal.response.headers, refusal.response.body);
-        state(`handshake failed (${refusal.cause})`);
-        listener.onRefused(refusal);
+      onRefused(error) {
+        if (error.response !== undefined) response(error.response.status, error.response.headers, error.response.body);
+        state(`handshake failed (${error.cause})`);
+        listener.onRefused(error);
       },
       onMessage(data, atMs) {
         frame('received', 'message', data);

@@ -125,7 +125,7 @@ export interface Aggregate {
   readonly tainted: TaintedWindow[];
   readonly taintedReasons: Map<string, number>;
   taintedCount: number;
-  readonly mishaps: GeneratorIncident[];
+  readonly mishaps: GeneratorIncident[]; // released wording
   /** Cached decisions on claims, keyed by `claimId node`. */
   readonly claimsJudged: Map<string, { readonly claimId: string; readonly node: NodeId; readonly isWinner: boolean }>;
   /** `merged` counts the discarded windows whose samples were already summed with those of other nodes. It is omitted while zero. */
@@ -152,7 +152,7 @@ export const createAggregate = (init: AggregateInit): Aggregate => ({
   tainted: [],
   taintedReasons: new Map(),
   taintedCount: 0,
-  mishaps: [],
+  mishaps: [], // released wording
   claimsJudged: new Map(),
   discarded: { windows: 0, started: 0 },
   duplicates: 0,
@@ -317,7 +317,7 @@ function addUsage(totals: NodeTotals, health: GeneratorHealth): void {
 
 function addHealth(aggregate: Aggregate, node: NodeId, totals: NodeTotals, window: Window): void {
   const { health } = window;
-  recordIncidents(aggregate.mishaps, node, window);
+  recordIncidents(aggregate.mishaps, node, window); // released wording
   addUsage(totals, health);
   const hasLoad = window.load.some((load) => load.active > 0 || load.started > 0);
   if (hasLoad) totals.loadWindows += 1;

@@ -39,10 +39,10 @@ export const isHostSeries = ({ metric, tags }: { readonly metric: string; readon
 
 const keyOf = (host: string, service: string, metric: string): string => `${host}\u001f${service}\u001f${metric}`;
 
-function trackOf(all: HostTracks, figure: HostMetricInfo): HostTrack | undefined {
-  const key = keyOf(figure.host, figure.service, figure.metric);
+function trackOf(all: HostTracks, statistic: HostMetricInfo): HostTrack | undefined {
+  const key = keyOf(statistic.host, statistic.service, statistic.metric);
   if (!all.tracks.has(key)) {
-    if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...figure, slot: all.tracks.size * 2 });
+    if (all.tracks.size < TRACKS_MAX) all.tracks.set(key, { ...statistic, slot: all.tracks.size * 2 });
     else all.refused += 1;
   }
   return all.tracks.get(key);
@@ -72,11 +72,11 @@ function doubleStep(all: HostTracks): void {
 export function addToHostTracks(all: HostTracks, { startMs, series }: Window): void {
   const values = new Map<HostTrack, number>();
   for (const one of series.filter(isHostSeries)) {
-    const figure = hostMetricOf(one);
-    if (figure === null) continue;
-    const reported = trackOf(all, { host: figure.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
+    const statistic = hostMetricOf(one);
+    if (statistic === null) continue;
+    const reported = trackOf(all, { host: statistic.host, service: '', metric: SCOUT_WINDOWS_TRACK, unit: 'count', kind: 'level' });
     if (reported !== undefined) values.set(reported, 1);
-    const track = trackOf(all, figure);
+    const track = trackOf(all, statistic);
     const { data } = one;
     if (track === undefined || !('sum' in data)) continue;
     const value = data.kind === 'trend' ? data.sum / Math.max(1, data.count) : data.sum;

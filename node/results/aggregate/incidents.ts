@@ -7,11 +7,14 @@ import { formatDuration } from '../../stats/units.ts';
 import { LOST_PART } from '../schemas/lost-parts.ts';
 import type { Note } from './notes.ts';
 
+/** The kind of a stall, as checkpoints store it. */
+const STALL = 'stood still'; // released wording
+
 export interface GeneratorIncident {
   readonly node: NodeId;
   /** Swarm time at which the incident ended. */
   readonly atMs: number;
-  readonly is: 'worker died' | 'stood still';
+  readonly is: 'worker died' | typeof STALL;
   /** Duration of the incident. */
   readonly ms: number;
 }
@@ -26,7 +29,7 @@ export const unresponsiveText = (name: string, ms: number): string => `${name} w
 export function recordIncidents(incidents: GeneratorIncident[], node: NodeId, { startMs, durationMs, health }: Window): void {
   if (incidents.length >= INCIDENTS_MAX) return;
   const atMs = startMs + durationMs;
-  if (health.loopDelayMsMax >= STALL_MS_MIN) incidents.push({ node, atMs, is: 'stood still', ms: health.loopDelayMsMax });
+  if (health.loopDelayMsMax >= STALL_MS_MIN) incidents.push({ node, atMs, is: STALL, ms: health.loopDelayMsMax });
   if (health.tainted.includes(LOST_PART.worker)) incidents.push({ node, atMs, is: 'worker died', ms: 0 });
 }
 
@@ -38,7 +41,7 @@ export function incidentEvents(
   // One stall appears both in the node's window and in the window with the next message from its workers.
   const single = sorted.filter(
     ({ node, atMs, is, ms }, index) =>
-      is !== 'stood still' || !sorted.slice(0, index).some((other) => other.node === node && other.is === is && other.atMs > atMs - ms),
+      is !== STALL || !sorted.slice(0, index).some((other) => other.node === node && other.is === is && other.atMs > atMs - ms),
   );
   return single.map(({ node, atMs, is, ms }) => {
     const name = names.get(node) ?? node;

@@ -84,15 +84,15 @@ export type LocationLatency = Infer<typeof locationLatencySchema>;
 /** Returns the latencies for the live dashboard. Labels with the same value on all nodes are omitted. */
 export function locationLatencies(locations: LocationAggregates, metrics: readonly string[]): LocationLatency[] {
   return LOCATION_LABELS.flatMap((label) => {
-    const folds = [...locations.values()].filter((fold) => fold.label === label);
-    if (folds.length < 2) return [];
-    return folds.flatMap(({ value, metrics: known }) =>
+    const aggregates = [...locations.values()].filter((aggregation) => aggregation.label === label);
+    if (aggregates.length < 2) return [];
+    return aggregates.flatMap(({ value, metrics: known }) =>
       metrics.flatMap((metric) => {
-        const fold = known.get(metric);
-        if (fold?.kind !== 'trend' || fold.histogram.count === 0) return [];
-        const p50Ms = valueAtPercentile(fold.histogram, 50);
-        const p95Ms = valueAtPercentile(fold.histogram, 95);
-        return [{ label, value, metric, count: fold.histogram.count, p50Ms, p95Ms }];
+        const aggregation = known.get(metric);
+        if (aggregation?.kind !== 'trend' || aggregation.histogram.count === 0) return [];
+        const p50Ms = valueAtPercentile(aggregation.histogram, 50);
+        const p95Ms = valueAtPercentile(aggregation.histogram, 95);
+        return [{ label, value, metric, count: aggregation.histogram.count, p50Ms, p95Ms }];
       }),
     );
   });
@@ -111,13 +111,13 @@ function getOrCreateLocation(locations: LocationAggregates, label: LocationLabel
 }
 
 function addSeries(location: LocationAggregate, { metric, data }: Series): void {
-  const fold = location.metrics.get(metric) ?? createMetricAggregate(data.kind);
-  if (fold === null) return;
-  location.metrics.set(metric, fold);
-  if (fold.kind === 'trend' && data.kind === 'trend') mergeEncoded(fold.histogram, data.histogram, data);
-  else if (fold.kind === 'rate' && data.kind === 'rate') {
-    fold.pass += data.pass;
-    fold.total += data.total;
+  const aggregation = location.metrics.get(metric) ?? createMetricAggregate(data.kind);
+  if (aggregation === null) return;
+  location.metrics.set(metric, aggregation);
+  if (aggregation.kind === 'trend' && data.kind === 'trend') mergeEncoded(aggregation.histogram, data.histogram, data);
+  else if (aggregation.kind === 'rate' && data.kind === 'rate') {
+    aggregation.pass += data.pass;
+    aggregation.total += data.total;
   }
 }
 

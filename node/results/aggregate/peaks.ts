@@ -43,12 +43,12 @@ function keepNewest(map: Map<unknown, unknown>, sizeMax: number): void {
 export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: string, group: string, level: number): void {
   const key = levelKey(metric, group);
   const second = Math.floor(startMs / 1000);
-  const told = entryOf(peaks.told, node, () => new Map<string, number>());
+  const reported = entryOf(peaks.told, node, () => new Map<string, number>());
   const reportKey = reportKeyOf(second, key);
-  const before = told.get(reportKey) ?? 0;
+  const before = reported.get(reportKey) ?? 0;
   if (level <= before) return;
-  told.set(reportKey, level);
-  keepNewest(told, PEAK_LIMITS.reportsMax);
+  reported.set(reportKey, level);
+  keepNewest(reported, PEAK_LIMITS.reportsMax);
   const seconds = entryOf(peaks.seconds, key, () => new Map<number, number>());
   const sum = (seconds.get(second) ?? 0) + level - before;
   seconds.set(second, sum);

@@ -51,8 +51,8 @@ export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: Machin
 }
 
 function readings(aggregate: Aggregate, metric: string): readonly GaugeReading[] {
-  const fold = aggregate.series.get(`gauge:${seriesKey(metric, {})}`);
-  return fold?.kind === 'gauge' ? [...fold.byNode.values()] : [];
+  const aggregation = aggregate.series.get(`gauge:${seriesKey(metric, {})}`);
+  return aggregation?.kind === 'gauge' ? [...aggregation.byNode.values()] : [];
 }
 
 /** Returns the cost of the swarm, or null if there is neither a price nor a limit. */

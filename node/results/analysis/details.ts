@@ -92,12 +92,12 @@ function ranked<T extends Omit<FailureRow, 'name'>>(parts: readonly T[], nameOf:
 
 export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { errorsByNode }: WindowDetails): Failures {
   const causes = [...errors.values()].map(({ cause, group, side, count }) => ({ cause, group, target: 0, generator: 0, [side]: count }));
-  const places = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
+  const nodeErrors = [...errorsByNode].map(([id, counts]) => ({ ...counts, node: nodes.find(({ node }) => node === id) }));
   return {
     byCause: ranked(causes, ({ cause }) => cause),
     byType: ranked(causes, ({ group }) => load.groups.find((each) => each.group === group)?.type),
-    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? ranked(places, ({ node }) => node?.labels.region) : [],
-    byNode: ranked(places, ({ node }) => node?.name),
+    byRegion: nodes.some(({ labels }) => labels.region !== undefined) ? ranked(nodeErrors, ({ node }) => node?.labels.region) : [],
+    byNode: ranked(nodeErrors, ({ node }) => node?.name),
   };
 }
 
@@ -123,10 +123,10 @@ export function clustersOf<T>(
 ): { from: number; to: number; items: T[] }[] {
   const rows: { from: number; to: number; items: T[] }[] = [];
   for (const item of items.toSorted((left, right) => positionOf(left) - positionOf(right))) {
-    const [place, last] = [positionOf(item), rows.at(-1)];
-    if (last === undefined || place - last.to > apart) rows.push({ from: place, to: place, items: [item] });
+    const [position, last] = [positionOf(item), rows.at(-1)];
+    if (last === undefined || position - last.to > apart) rows.push({ from: position, to: position, items: [item] });
     else {
-      last.to = place;
+      last.to = position;
       last.items.push(item);
     }
   }

@@ -74,7 +74,7 @@ export function hasTooFewSamples({ observed, limit, samples }: EvaluatedThreshol
 }
 
 /** There are too few samples, and waiting will provide more. */
-export const needsMoreSamples = (judged: EvaluatedThreshold): boolean => hasTooFewSamples(judged) && judged.isRare !== true;
+export const needsMoreSamples = (evaluated: EvaluatedThreshold): boolean => hasTooFewSamples(evaluated) && evaluated.isRare !== true;
 
 /** A target that hangs produces no samples, and therefore fails no threshold. */
 export const isTargetSilent = ({ interval, hasSteadyTraffic }: Trial): boolean =>

@@ -33,9 +33,9 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
 }
 
 /** Returns one note for each confounder. */
-export const confounderNotes = (doubted: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
-  [...Map.groupBy(doubted, ({ doubt }) => doubt)].map(([doubt, figures]) => {
-    const names = [...new Set(figures.map(({ name }) => name))];
+export const confounderNotes = (confounded: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
+  [...Map.groupBy(confounded, ({ doubt }) => doubt)].map(([doubt, statistics]) => {
+    const names = [...new Set(statistics.map(({ name }) => name))];
     const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
     return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${more} differ, but ${doubt}`;
   });

@@ -53,15 +53,15 @@ export const statisticKey = (subject: string, statistic: string): string => `${s
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
 type Blocks = readonly (readonly Pick<TimelinePoint, 'cells'>[])[];
-type Named = readonly [statistic: string, figure: BlockEstimate];
+type Named = readonly [statistic: string, estimate: BlockEstimate];
 
 const short = (value: number): number => Number(value.toPrecision(4));
 
-function ratioEstimate(figure: StatisticEstimate, parts: readonly number[], wholes: readonly number[]): BlockEstimate {
+function ratioEstimate(estimate: StatisticEstimate, parts: readonly number[], wholes: readonly number[]): BlockEstimate {
   const whole = sum(wholes);
   const mean = sum(parts) / whole;
   return {
-    ...figure,
+    ...estimate,
     pulls: parts.map((part, block) => short((part - mean * wholes[block]!) / whole)),
     curve: parts.map((part, block) => (wholes[block] === 0 ? null : short(part / wholes[block]!))),
   };
@@ -151,7 +151,7 @@ function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loade
     return length > 0 && length <= MOMENT_POINTS ? [[SINGLE_MOMENT, { ...exactEstimate(sum(curve)), pulls: curve, curve }]] : [];
   };
   const keep = (subject: string, estimates: readonly Named[]): void => {
-    for (const [statistic, figure] of estimates) profile[statisticKey(subject, statistic)] = figure;
+    for (const [statistic, estimate] of estimates) profile[statisticKey(subject, statistic)] = estimate;
   };
   for (const { metric, tags, groups, values } of categories.flatMap(({ metrics }) => metrics)) {
     for (const subject of [tags, ...groups.map(({ group }) => ({ group }))].map((each) => seriesLabel(metric, each))) {
@@ -236,8 +236,8 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
       if (summary.run.durationMs <= 0) return null;
       const blocks = Array.from({ length: PROFILE_BLOCKS }, (): TimelinePoint[] => []);
       for (const [key, point] of timeline.points) {
-        const share = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
-        blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(share * PROFILE_BLOCKS)))]!.push(point);
+        const progress = ((key + 0.5) * timeline.stepS * 1000 - t0SwarmMs) / summary.run.durationMs;
+        blocks[Math.min(PROFILE_BLOCKS - 1, Math.max(0, Math.floor(progress * PROFILE_BLOCKS)))]!.push(point);
       }
       const loaded = loadedBlocks(timeline, t0SwarmMs, summary.run.durationMs);
       return { ...profileOf(summary, blocks, loaded, timeline.stepS), ...levelsOf(summary, loaded, timeline.stepS) };

@@ -5,6 +5,6 @@ import type { ComparedRun } from './runs.ts';
 
 export function runWithoutSecrets(run: ComparedRun, secrets: readonly string[]): ComparedRun {
   const hide = createRunRedactor(run.summary, secrets);
-  const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, figure]) => [hide(key), figure]));
+  const profile = run.profile && Object.fromEntries(Object.entries(run.profile).map(([key, statistic]) => [hide(key), statistic]));
   return { ...run, summary: redactStrings(run.summary, hide), profile };
 }

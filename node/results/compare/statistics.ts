@@ -218,7 +218,7 @@ export function budgetEstimates(
     const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
     const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
     const held = found && estimateOf(found, aggregation, seconds);
-    const figure = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
+    const statistic = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
     // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
     // lower limit, because such a budget would always pass.
     const used = types.filter(({ type }) =>
@@ -226,7 +226,7 @@ export function budgetEstimates(
     );
     const isZero =
       kind === 'counter' && used.length > 0 && metricsNamed(metric, declaredBy(used)).length > 0 && (isUpperLimit || index > 0);
-    return { figure: figure === null && isZero ? exactEstimate(0) : figure, key: keyOf(found ?? null, aggregation, kind === 'rate') };
+    return { figure: statistic === null && isZero ? exactEstimate(0) : statistic, key: keyOf(found ?? null, aggregation, kind === 'rate') };
   });
   const [before, after] = read;
   if (before?.figure === undefined || after?.figure === undefined)

@@ -49,10 +49,10 @@ function impactLines({ faults, hosts = [] }: Summary): string[] {
   const sentences = faults === undefined ? [] : [...faults.searches.map(searchText), `${RECOVERY_NOTE} ${faults.method}`];
   return [
     ...table(impactTable(plays)),
-    ...plays.flatMap((play) => [
+    ...plays.flatMap((injection) => [
       '',
-      `**${escaped(injectionName(play))}**: ${escaped(injectionText(play))}`,
-      ...injectionDetails(play).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
+      `**${escaped(injectionName(injection))}**: ${escaped(injectionText(injection))}`,
+      ...injectionDetails(injection).map(([label, texts]) => `- ${label}: ${escaped(texts.join('; '))}`),
     ]),
     ...sentences.flatMap((sentence) => ['', escaped(sentence)]),
     ...table(hostTable(hosts)),

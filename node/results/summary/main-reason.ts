@@ -44,13 +44,13 @@ function diagnosesOf({ errors, requests }: Summary): CountedDiagnosis[] {
     if (side !== 'target') continue;
     const diagnosis = diagnoseError(error);
     const ofOne = diagnosis.address === null ? undefined : failures.find(({ name }) => name === diagnosis.request);
-    const isPlaceOfOne = ofOne !== undefined && ofOne.failed < count;
+    const isAddressOfOneRequest = ofOne !== undefined && ofOne.failed < count;
     const key = `${diagnosis.text} at ${diagnosis.address}`;
     const known = found.get(key);
     found.set(key, {
       ...diagnosis,
       count: count + (known?.count ?? 0),
-      isAddressAnExample: isPlaceOfOne || known?.isAddressAnExample === true,
+      isAddressAnExample: isAddressOfOneRequest || known?.isAddressAnExample === true,
     });
   }
   return [...found.values()].sort((left, right) => right.count - left.count);

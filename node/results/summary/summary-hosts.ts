@@ -34,7 +34,7 @@ export function hostColumns(all: HostTracks, keys: readonly number[], stepMs: nu
     .slice(0, HOSTS_CHARTED_MAX)
     .flat()
     .map((track) => {
-      const { slot: _, ...figure } = track;
-      return { ...figure, values: keys.map((key) => meanOfTrack(all, track, key * stepMs, (key + 1) * stepMs)) };
+      const { slot: _, ...statistic } = track;
+      return { ...statistic, values: keys.map((key) => meanOfTrack(all, track, key * stepMs, (key + 1) * stepMs)) };
     });
 }

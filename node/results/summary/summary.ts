@@ -163,10 +163,10 @@ function errorsSummary(aggregate: Aggregate): Summary['errors'] {
   return { targetTotal: total('target'), generatorTotal: total('generator'), causes: causes.slice(0, CAUSES_SHOWN) };
 }
 
-function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: readonly ThresholdResult[]): EventSummary[] {
+function eventsOf(aggregate: Aggregate, facts: SummaryFacts, thresholds: readonly ThresholdResult[]): EventSummary[] {
   const origin = facts.t0SwarmMs ?? facts.events[0]?.atSwarmMs ?? 0;
   const endSwarmMs = facts.endSwarmMs ?? origin;
-  const underLoad = mishaps.filter(({ atMs }) => atMs > origin && atMs <= endSwarmMs);
+  const underLoad = aggregate.mishaps.filter(({ atMs }) => atMs > origin && atMs <= endSwarmMs); // released wording
   const names = new Map(facts.nodes.map(({ node, name }) => [node, name]));
   const met = noteMetAtEnd(facts.events, thresholds).map((note) => ({ ...note, atSwarmMs: endSwarmMs }));
   return [...facts.events, ...incidentEvents(underLoad, names), ...met]

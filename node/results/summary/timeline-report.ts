@@ -32,7 +32,7 @@ function metricColumns(
       return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
     };
     const rows = points.map((point) => readTrend(point, rollups, statisticsOf));
-    const column = (figure: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[figure] ?? null);
+    const column = (statistic: 'perS' | 'p50' | 'p95' | 'p99' | 'max'): (number | null)[] => rows.map((row) => row?.[statistic] ?? null);
     return { ...name, kind, perS: column('perS'), p50: column('p50'), p95: column('p95'), p99: column('p99'), max: column('max') };
   }
   if (kind === 'rate') {

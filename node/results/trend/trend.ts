@@ -88,10 +88,10 @@ export const readingsOf = (summary: Summary): MetricSample[] =>
 /** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
 function metricsOf(runs: readonly FoundRun[]): TrendMetric[] {
   const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
-  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...figure }) => ({
-    ...figure,
-    values: all.map((readings) => readings.get(figure.what)?.value ?? null),
-    ...(whole === undefined ? {} : { wholes: all.map((readings) => readings.get(figure.what)?.whole ?? 0) }),
+  return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...statistic }) => ({
+    ...statistic,
+    values: all.map((readings) => readings.get(statistic.what)?.value ?? null),
+    ...(whole === undefined ? {} : { wholes: all.map((readings) => readings.get(statistic.what)?.whole ?? 0) }),
   }));
 }
 
@@ -115,8 +115,8 @@ function countingVariance({ unit, values, wholes }: TrendMetric, runs: readonly 
 
 const isSignificant = ({ interval: [low, high] }: TrendChange): boolean => low > 0 || high < 0;
 
-function changesIn(figure: TrendMetric, metricCount: number, stepMin: number): Changes {
-  const { what, unit, better, values, wholes } = figure;
+function changesIn(statistic: TrendMetric, metricCount: number, stepMin: number): Changes {
+  const { what, unit, better, values, wholes } = statistic;
   const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
   const clamp = (value: number): number => Math.min(most, Math.max(0, value));
   const least = DIFFERENCE_MIN[unit];
@@ -142,7 +142,7 @@ function changesIn(figure: TrendMetric, metricCount: number, stepMin: number): C
   const steps = found.map((step, index): Sized<TrendStep> => {
     const later = [...found.slice(index + 1), ...(drift !== null && drift.from >= step.at ? [drift] : [])];
     const levels = [runs.slice(found[index - 1]?.at, step.at), runs.slice(step.at, found[index + 1]?.at)];
-    const marginMin = Z_95 * Math.sqrt(sum(levels.map((level) => countingVariance(figure, level))));
+    const marginMin = Z_95 * Math.sqrt(sum(levels.map((level) => countingVariance(statistic, level))));
     return {
       ...toChange(step, [step.after - step.margin, step.after + step.margin], marginMin),
       run: runs[step.at]!,
@@ -186,7 +186,7 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
   }
   const figures = metricsOf(runs);
   const moving = figures.filter(({ values }) => new Set(values).size > 1);
-  const changes = moving.map((figure) => changesIn(figure, moving.length, stepMin));
+  const changes = moving.map((statistic) => changesIn(statistic, moving.length, stepMin));
   const steps = changes.flatMap((each) => each.steps).filter(isSignificant);
   const drifts = changes.flatMap((each) => each.drifts);
   return {

@@ -26,7 +26,7 @@ export interface NodeFaultSchedulerInit {
   /** The addresses of a scout's host. */
   readonly addresses: readonly string[];
   /** Evaluates recent statistics. The callback may be called asynchronously. */
-  readonly evaluateRecent: (stretch: SwarmInterval, answer: (judged: RecentEvaluations) => void) => void;
+  readonly evaluateRecent: (interval: SwarmInterval, onResult: (evaluations: RecentEvaluations) => void) => void;
   readonly emit: (event: EventDraft) => void;
   readonly note: (note: Note) => void;
   /** Called after each note with the injections that a report would have to show if all nodes died now. */
@@ -134,28 +134,28 @@ export class NodeFaultScheduler {
     for (const { id, node } of exitedOnPurpose(state, this.#swarmNowMs()))
       if (this.#isNew(`exited ${id} ${node}`)) this.#init.emit({ type: 'node-exited', node });
     if (state.chain.t0SwarmMs === null || state.chain.phase === 'sealed') return;
-    const stretch = evaluationInterval(direction.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
-    const trivial = evaluateWithoutWindows(direction.faultSchedule, stretch);
+    const interval = evaluationInterval(direction.faultSchedule, state.chain.t0SwarmMs, this.#swarmNowMs());
+    const trivial = evaluateWithoutWindows(direction.faultSchedule, interval);
     // Busy statistics must not delay a fault, so the previous evaluation is used in the meantime.
     if (trivial !== null || this.#isEvaluating) return this.#dispatch(direction, trivial ?? this.#evaluation);
     this.#isEvaluating = true;
-    this.#init.evaluateRecent(stretch, (judged) => {
+    this.#init.evaluateRecent(interval, (evaluations) => {
       this.#isEvaluating = false;
       if (this.#isClosed || !isActing(state, clock.nowMs())) return;
-      this.#evaluation = judged;
-      this.#dispatch(direction, judged);
+      this.#evaluation = evaluations;
+      this.#dispatch(direction, evaluations);
     });
   }
 
-  #dispatch(direction: DispatcherContext, judged: RecentEvaluations | null): void {
-    if (judged === null) return;
-    for (const word of scheduleFaults(direction, judged, this.#swarmNowMs()))
+  #dispatch(direction: DispatcherContext, evaluations: RecentEvaluations | null): void {
+    if (evaluations === null) return;
+    for (const word of scheduleFaults(direction, evaluations, this.#swarmNowMs()))
       if (this.#isNew(`${word.say} ${word.id}`)) this.#emitReport(word);
   }
 
-  #holdStart(timetable: FaultSchedule): void {
+  #holdStart(faultSchedule: FaultSchedule): void {
     const { state, clock, emit } = this.#init;
-    const obstacle = startBlockerOf(state, timetable);
+    const obstacle = startBlockerOf(state, faultSchedule);
     const text = truncateForLog(obstacle?.text ?? '');
     if (text !== this.#obstacle.text) {
       this.#obstacle = { text, sinceMs: clock.nowMs() };
@@ -205,8 +205,8 @@ export class NodeFaultScheduler {
     const { state, note, persistInjections } = this.#init;
     if (this.#noted === faultStateOf(state)) return;
     this.#noted = faultStateOf(state);
-    const fresh = injectionsOf(state).flatMap((play) =>
-      [...injectionEventsOf(play, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)),
+    const fresh = injectionsOf(state).flatMap((injection) =>
+      [...injectionEventsOf(injection, this.#swarmNowMs())].filter(([key]) => this.#isNew(key)),
     );
     for (const [, line] of fresh) note(line);
     if (fresh.length > 0) persistInjections?.(injectionsOf(state, true));

@@ -110,7 +110,7 @@ export class CapacitySearch {
   constructor(plan: SearchPlan) {
     this.#plan = plan;
     this.#search = createSearchState(plan.rules, { beginS: 0, fullS: plan.rampMs / 1000 });
-    this.#controller = createLoadController(plan, (order) => this.#commands.push(order));
+    this.#controller = createLoadController(plan, (command) => this.#commands.push(command));
   }
 
   add(node: NodeId, window: Window): void {

@@ -74,13 +74,13 @@ export class Checkpointer {
 
   /** Decides whether to keep a checkpoint, once the plan is known. Await it before adding a burst of windows. */
   prepare(): Promise<void> | null {
-    const fold = this.#fold;
-    if (fold === null || this.#loading !== null) return this.#loading;
+    const aggregation = this.#fold;
+    if (aggregation === null || this.#loading !== null) return this.#loading;
     const planned = this.#init.windowsPlanned();
     if (planned === null) return null;
     if (planned < this.#windowsMin) this.abandon();
     else
-      this.#loading = this.#watch(fold).catch((error) => {
+      this.#loading = this.#watch(aggregation).catch((error) => {
         this.abandon();
         this.#warn(error);
       });
@@ -135,8 +135,8 @@ export class Checkpointer {
     await this.#write(RUN_FILES.checkpoint);
   }
 
-  async #watch(fold: RunAggregation): Promise<void> {
-    const notifyWatchers = startWatchers(fold, await loadWindowSources());
+  async #watch(aggregation: RunAggregation): Promise<void> {
+    const notifyWatchers = startWatchers(aggregation, await loadWindowSources());
     for (const [node, window] of this.#waiting.splice(0)) notifyWatchers(node, window);
     this.#notifyWatchers = notifyWatchers;
   }

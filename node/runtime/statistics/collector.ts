@@ -493,9 +493,9 @@ export class Collector {
     const { t0SwarmMs } = this.#init.state.chain;
     if (run === null || t0SwarmMs === null) return null;
     const isRunning = this.#init.state.chain.phase === 'running';
-    const stretch = { fromMs, ...(isRunning ? { untilMs: completeUntilMs(this.#aggregate, t0SwarmMs) } : {}) };
-    const heat = heatColumns(this.#aggregate, latencyMetrics(run.types), t0SwarmMs, stretch);
-    return { timeline: timelineReport(this.#aggregate, t0SwarmMs, stretch, plannedOf(this.#init.state, run)), heat };
+    const interval = { fromMs, ...(isRunning ? { untilMs: completeUntilMs(this.#aggregate, t0SwarmMs) } : {}) };
+    const heat = heatColumns(this.#aggregate, latencyMetrics(run.types), t0SwarmMs, interval);
+    return { timeline: timelineReport(this.#aggregate, t0SwarmMs, interval, plannedOf(this.#init.state, run)), heat };
   }
 
   /** Waits for any report that is being written. */

@@ -108,7 +108,7 @@ export class StatisticsHost {
       views: () => this.collector.views(),
       timeline: (fromMs) => this.collector.timeline(fromMs),
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
-      judgeRecent: (stretch) => this.#recent?.evaluate(stretch) ?? null,
+      evaluateRecent: (interval) => this.#recent?.evaluate(interval) ?? null,
       lookAtSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
       completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
       judge: (request) => this.collector.evaluateRun(request),

@@ -42,7 +42,7 @@ export interface HostCalls {
   views(): LiveViews;
   timeline(fromMs: number | undefined): LiveTimeline | null;
   hasWindowsOf(nodes: Summary['nodes']): boolean;
-  judgeRecent(stretch: SwarmInterval): RecentEvaluations | null;
+  evaluateRecent(interval: SwarmInterval): RecentEvaluations | null;
   lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
   /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
   completeOutputFiles(): Promise<boolean>;

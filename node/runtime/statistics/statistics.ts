@@ -115,10 +115,10 @@ export class Statistics {
   }
 
   /** For the coordinator of a run with a fault schedule. The callback is not called if the host has ended. */
-  evaluateRecent(stretch: SwarmInterval, onResult: (evaluation: RecentEvaluations) => void): void {
+  evaluateRecent(interval: SwarmInterval, onResult: (evaluation: RecentEvaluations) => void): void {
     if (this.#link === null) this.start();
     this.#link
-      ?.call('judgeRecent', stretch)
+      ?.call('evaluateRecent', interval)
       .then((evaluation) => evaluation !== null && onResult(evaluation))
       .catch(this.#onCallFailed);
   }
@@ -162,7 +162,7 @@ export class Statistics {
 
   #connect(threadPath: string | undefined): StatisticsLink {
     const { swarmId, privateKey, clock, state, renderSummary, dataFolder, runFolder, uploadMsMax, onFault } = this.#init;
-    const { seal: _seal, verifyCommand: _verifyOrder, ...config } = state.config;
+    const { seal: _seal, verifyCommand: _verifyCommand, ...config } = state.config;
     const outputFiles = this.#unclaimedFiles.splice(0);
     const setup = {
       swarmId,

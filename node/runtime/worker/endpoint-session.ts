@@ -204,10 +204,10 @@ class EndpointSession implements RunningSession, EndpointContext {
 
   cut(): void {
     if (this.#hasEnded || this.leaving !== null) return;
-    const mile = this.#link;
-    if (mile !== null) mile.isCut = true;
+    const link = this.#link;
+    if (link !== null) link.isCut = true;
     this.#endpoint?.cut?.();
-    if (mile !== null) mile.isCut = false;
+    if (link !== null) link.isCut = false;
   }
 
   reimpair(): void {

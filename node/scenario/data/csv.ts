@@ -176,8 +176,8 @@ export function readCsv(
     const start = at;
     at = reader.read(at);
     if (reader.problem !== null) {
-      const { at: place, message, hint } = reader.problem;
-      return fail({ code: 'QUILT_DATA', line: lineAt(bytes, place), column: 1, message, hint });
+      const { at: position, message, hint } = reader.problem;
+      return fail({ code: 'QUILT_DATA', line: lineAt(bytes, position), column: 1, message, hint });
     }
     if (reader.filled === 0) continue;
     if (height === starts.length) {
@@ -200,9 +200,9 @@ function twiceAsLong(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer>
   return longer;
 }
 
-function lineAt(bytes: Buffer, place: number): number {
+function lineAt(bytes: Buffer, position: number): number {
   let line = 1;
-  for (let at = 0; at < place; at++) if (bytes[at] === LF || (bytes[at] === CR && bytes[at + 1] !== LF)) line += 1;
+  for (let at = 0; at < position; at++) if (bytes[at] === LF || (bytes[at] === CR && bytes[at + 1] !== LF)) line += 1;
   return line;
 }
 

@@ -9,7 +9,7 @@ const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a 
 const GUIDE_HINT = `docs/migrating.md shows how to write it as a scenario; ${FROM_RECORDING}`;
 const STARTER_HINT = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
 
-const OTHERS: readonly (readonly [about: string, signature: RegExp, remedy: string])[] = [
+const OTHERS: readonly (readonly [about: string, signature: RegExp, hint: string])[] = [
   ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, GUIDE_HINT],
   ['a JMeter test plan', /<jmeterTestPlan\b/, STARTER_HINT],
   ['a Gatling simulation', /\bio\.gatling\b|from\s+['"]@gatling\.io/, STARTER_HINT],

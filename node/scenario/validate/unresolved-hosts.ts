@@ -32,13 +32,13 @@ export function unresolvedProblems(
     const reason = unresolved.get(host);
     if (reason === undefined || seen.has(host)) return [];
     seen.add(host);
-    const place = source.ok ? source.value.positionOf(path, 'value') : {};
+    const position = source.ok ? source.value.positionOf(path, 'value') : {};
     const hint = 'check the spelling, or that this machine is on the right network';
     return [
       {
         code: 'QUILT_TARGET_UNRESOLVED',
         file,
-        ...place,
+        ...position,
         key: keyText(path),
         message: `the host ${host} does not resolve: ${reason}`,
         hint,

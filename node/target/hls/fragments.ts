@@ -51,8 +51,8 @@ function videoEntry(picture: SolidFrame): Buffer {
     ...parameters,
   ];
   const size = uint16s(picture.width, picture.height);
-  const look = [uint32s(0x480000, 0x480000, 0), uint16s(1), zeros(32), uint16s(24, 0xffff)];
-  return box('avc1', zeros(6), uint16s(1), zeros(16), size, ...look, box('avcC', sets));
+  const visualFields = [uint32s(0x480000, 0x480000, 0), uint16s(1), zeros(32), uint16s(24, 0xffff)];
+  return box('avc1', zeros(6), uint16s(1), zeros(16), size, ...visualFields, box('avcC', sets));
 }
 
 /** AAC-LC, 48 kHz, stereo: ISO/IEC 14496-14, section 5.6. */

@@ -26,26 +26,26 @@ const uriOf = ({ has }: HlsStream, file: string): string => (has.has('token') ? 
 
 export function masterPlaylist(stream: HlsStream): string {
   const isTrackEach = stream.container === 'm4s';
-  const sound = RENDITIONS.find(({ video }) => video === null)!;
-  const soundUri = `,URI="${uriOf(stream, `${sound.name}/index.m3u8`)}"`;
+  const audio = RENDITIONS.find(({ video }) => video === null)!;
+  const audioUri = `,URI="${uriOf(stream, `${audio.name}/index.m3u8`)}"`;
   const alternative = (name: string, language: string, isDefault: boolean, uri: string): string =>
     `#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID="sound",NAME="${name}",LANGUAGE="${language}",DEFAULT=${isDefault ? 'YES' : 'NO'},AUTOSELECT=YES,CHANNELS="2"${uri}`;
   const variants = RENDITIONS.flatMap((rendition) => {
     const { name, kbps, video } = rendition;
     if (video === null) return [];
-    const bandwidth = 1_000 * (kbps + (isTrackEach ? sound.kbps : 0));
-    const look = `RESOLUTION=${video.width}x${video.height},FRAME-RATE=${(1_000 / FRAME_MS).toFixed(3)}`;
-    const about = `BANDWIDTH=${bandwidth},AVERAGE-BANDWIDTH=${bandwidth},CODECS="${CODECS.picture},${CODECS.sound}",${look},AUDIO="sound"`;
+    const bandwidth = 1_000 * (kbps + (isTrackEach ? audio.kbps : 0));
+    const videoAttributes = `RESOLUTION=${video.width}x${video.height},FRAME-RATE=${(1_000 / FRAME_MS).toFixed(3)}`;
+    const about = `BANDWIDTH=${bandwidth},AVERAGE-BANDWIDTH=${bandwidth},CODECS="${CODECS.picture},${CODECS.sound}",${videoAttributes},AUDIO="sound"`;
     return [`#EXT-X-STREAM-INF:${about}`, uriOf(stream, `${name}/index.m3u8`)];
   });
   // In MPEG-TS the first language is muxed with the video; CMAF has one track per file.
-  const first = alternative('English', 'en', true, isTrackEach ? soundUri : '');
+  const first = alternative('English', 'en', true, isTrackEach ? audioUri : '');
   return [
     '#EXTM3U',
     `#EXT-X-VERSION:${isTrackEach ? 7 : 4}`,
     '#EXT-X-INDEPENDENT-SEGMENTS',
     first,
-    alternative('Deutsch', 'de', false, soundUri),
+    alternative('Deutsch', 'de', false, audioUri),
     ...variants,
     '',
   ].join('\n');

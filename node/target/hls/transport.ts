@@ -34,10 +34,10 @@ function withChecksum(section: readonly number[]): Buffer {
 
 const PAT = withChecksum([0, 0xb0, 13, 0, 1, 0xc1, 0, 0, 0, 1, 0xe0 | (PMT_PID >> 8), PMT_PID & 0xff]);
 
-function mapOf(hasPicture: boolean): Buffer {
+function mapOf(hasVideo: boolean): Buffer {
   const stream = (type: number, pid: number): number[] => [type, 0xe0 | (pid >> 8), pid & 0xff, 0xf0, 0];
-  const streams = [...(hasPicture ? stream(0x1b, VIDEO_PID) : []), ...stream(0x0f, AUDIO_PID)];
-  const clock = hasPicture ? VIDEO_PID : AUDIO_PID;
+  const streams = [...(hasVideo ? stream(0x1b, VIDEO_PID) : []), ...stream(0x0f, AUDIO_PID)];
+  const clock = hasVideo ? VIDEO_PID : AUDIO_PID;
   return withChecksum([2, 0xb0, 13 + streams.length, 0, 1, 0xc1, 0, 0, 0xe0 | (clock >> 8), clock & 0xff, 0xf0, 0, ...streams]);
 }
 

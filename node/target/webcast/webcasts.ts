@@ -50,9 +50,9 @@ export class Webcasts {
     const webcast = this.#byId.get(id) ?? new Webcast(this.#service, id);
     this.#byId.set(id, webcast);
     const { viewers } = this.#service.counters.webcasts;
-    const place = { webcast, slot: viewers.total % SLOTS };
-    const viewer = new WebcastViewer(viewerId, place, socket, this, this.#service.options.messageBytesMax);
-    this.#slots[place.slot]!.add(viewer);
+    const seat = { webcast, slot: viewers.total % SLOTS };
+    const viewer = new WebcastViewer(viewerId, seat, socket, this, this.#service.options.messageBytesMax);
+    this.#slots[seat.slot]!.add(viewer);
     countStart(viewers);
     webcast.viewers.add(viewer);
     const lines = [

@@ -44,7 +44,7 @@ export const PRIVATE_WORDS: readonly (readonly [pattern: RegExp, standardTerm: s
   [/\bspoil\w*/g, 'invalidate, corrupt'],
   [/\brent(s|ed|ing)?\b/g, 'provision, launch'],
   [/\bsurroundings\b/g, 'context, network resources'],
-  [/\bwish(es|ed)?\b/g, 'request, options'],
+  [/(?<!ietf-)\bwish(es|ed)?\b/g, 'request, options'],
   [/\bcomplain(s|ed|ing|t|ts)?\b/g, 'report an error'],
   [/\b(somebody|everybody|anybody|whoever)\b/g, 'the name of the subject'],
   [/\b(thrown|kept) out\b/g, 'disconnected, rejected'],

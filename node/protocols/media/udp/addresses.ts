@@ -140,8 +140,8 @@ export function createAddressTable({ addressesMax = ADDRESSES_MAX, lastingMax: p
 
 const keyOf = (family: 4 | 6, port: number): number => (family << 16) | port;
 
-const byText = (look: AddressTable['find'], host: string, port: number): number =>
-  isIP(host) === 4 ? look(4, port, parseIpv4(host), 0, 0, 0) : look(6, port, ...parseIpv6(host));
+const byText = (lookup: AddressTable['find'], host: string, port: number): number =>
+  isIP(host) === 4 ? lookup(4, port, parseIpv4(host), 0, 0, 0) : lookup(6, port, ...parseIpv6(host));
 
 function addressOf(index: number, key: number, words: ReturnType<AddressTable['words']>): NetAddress {
   const family = key >> 16 === 6 ? 6 : 4;

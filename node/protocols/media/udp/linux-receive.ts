@@ -68,7 +68,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
   const { words } = arena;
   const base = arena.addressOf(0);
   const stamps = createKernelTimestamps(calls, nowMs);
-  const look = unknownSenders === 'add' ? addresses.add : addresses.find;
+  const lookup = unknownSenders === 'add' ? addresses.add : addresses.find;
   /** Number of slots whose length fields the kernel has overwritten. */
   let used = slots;
 
@@ -101,7 +101,7 @@ export function createBatchReceiver({ calls, addresses, nowMs, slots, slotBytes,
       const length = words[header + MSG_LEN] as number;
       return ((words[header + MSG_FLAGS] as number) & MSG_TRUNC) === 0 ? length : -length;
     },
-    fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, look),
+    fromAt: (slot) => readSockaddr(arena, namesAt + slot * SOCKADDR_BYTES, lookup),
     addSender: (offset) => readSockaddr(arena, namesAt + ((offset - bytesAt) / slotBytes) * SOCKADDR_BYTES, addresses.add),
     receivedAtMs: (slot) => stamps.receivedAtMs(words, (controlsAt + slot * CONTROL_BYTES) / 4 + TIMESTAMP_CMSG_WORD),
     dropsAt(slot) {

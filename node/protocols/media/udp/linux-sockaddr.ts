@@ -71,11 +71,11 @@ export function writeSockaddr(arena: Arena, at: number, addresses: AddressTable,
 }
 
 /** Reads the sockaddr at a byte offset and returns its index through `look` (the table's `find` or `add`), or -1 if it is unknown. */
-export function readSockaddr(arena: Arena, at: number, look: AddressTable['find']): number {
+export function readSockaddr(arena: Arena, at: number, lookup: AddressTable['find']): number {
   const { words, view } = arena;
   // Family and port share one word: the family is little-endian, the port big-endian.
   const head = words[at >> 2] as number;
   const port = ((head >>> 8) & 0xff00) | (head >>> 24);
-  if ((head & 0xffff) === AF_INET) return look(4, port, view.getInt32(at + 4), 0, 0, 0);
-  return look(6, port, view.getInt32(at + 8), view.getInt32(at + 12), view.getInt32(at + 16), view.getInt32(at + 20));
+  if ((head & 0xffff) === AF_INET) return lookup(4, port, view.getInt32(at + 4), 0, 0, 0);
+  return lookup(6, port, view.getInt32(at + 8), view.getInt32(at + 12), view.getInt32(at + 16), view.getInt32(at + 20));
 }

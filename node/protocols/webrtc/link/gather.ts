@@ -32,13 +32,13 @@ export async function gatherServerCandidates({ iceServers, isRelayOnly, timeoutM
   const servers = (await gate.servers(iceServers)).filter(({ isRelay }) => isRelay || !isRelayOnly);
   const gatherFrom = async (server: AdmittedServer, rank: number): Promise<void> => {
     const type = server.isRelay ? 'relay' : 'srflx';
-    const place = await (server.isRelay ? relayed : reflexive)(server, waitMs, context).catch((error) => {
+    const gathered = await (server.isRelay ? relayed : reflexive)(server, waitMs, context).catch((error) => {
       gate.note(linkFailureOfError(server.isRelay ? 'turn' : 'ice', server.url, error));
       return null;
     });
-    if (place === null || emitted.has(formatIceAddress(place))) return;
-    emitted.add(formatIceAddress(place));
-    onCandidate(formatCandidate(type, { ...place, priority: candidatePriority(type, rank) }));
+    if (gathered === null || emitted.has(formatIceAddress(gathered))) return;
+    emitted.add(formatIceAddress(gathered));
+    onCandidate(formatCandidate(type, { ...gathered, priority: candidatePriority(type, rank) }));
   };
   await Promise.all(servers.map(gatherFrom));
 }

@@ -43,13 +43,16 @@ function backgroundOf({ summary, tainted, missing, markers }: Analysis, endMs: n
     ...tainted.map(({ fromMs, toMs }) => band('warn', 'tainted', fromMs, toMs)),
     ...missing.flatMap(({ fromMs, toMs }) => (fromMs === null ? [] : band('calm', 'data missing', fromMs, toMs))),
   ];
-  const marks = [
+  const annotations = [
     ...bandsOf(summary.events, new Set(['loss'])).map(({ fromMs }) => ({ at: fromMs, text: 'node lost' })),
     ...bandsOf(summary.events, new Set(['scale'])).map(({ fromMs }) => ({ at: fromMs, text: 'load changed' })),
     // Ramps are visible in the load chart, so the other charts do not mark them.
     ...markers.filter(({ kind }) => kind !== 'ramp').map(({ atMs, text }) => ({ at: atMs, text })),
   ];
-  return { bands: bands.filter(({ from, to }) => to >= 0 && from < endMs), annotations: marks.filter(({ at }) => at > 0 && at < endMs) };
+  return {
+    bands: bands.filter(({ from, to }) => to >= 0 && from < endMs),
+    annotations: annotations.filter(({ at }) => at > 0 && at < endMs),
+  };
 }
 
 export function reportContextOf(analysis: Analysis): ReportContext {

@@ -105,11 +105,11 @@ export function changesSection({ changes, summary }: ReportContext): HtmlContent
 
 export function faultsSection({ summary: { faults } }: ReportContext): HtmlContent {
   if (faults === undefined) return null;
-  const details = faults.plays.map((play) => {
+  const details = faults.plays.map((injection) => {
     const detailList = labeledValues(
-      injectionDetails(play).map(([label, texts]) => [label, texts.map((text) => html`<div>${text}</div>`)]),
+      injectionDetails(injection).map(([label, texts]) => [label, texts.map((text) => html`<div>${text}</div>`)]),
     );
-    const name = `${injectionName(play)}: ${injectionText(play)}`;
+    const name = `${injectionName(injection)}: ${injectionText(injection)}`;
     return collapsible(name, detailList) || note(name);
   });
   return [

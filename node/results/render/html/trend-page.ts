@@ -56,11 +56,11 @@ const changeHeaders = (kind: string): string[] => ['Metric', `>${kind}`, 'Verdic
 export function trendPage(trend: Trend): string {
   const { runs, steps, drifts, figures } = trend;
   const charts = (shown: readonly TrendMetric[]): HtmlContent => [
-    grid(shown.slice(0, CHARTS_MAX).map((figure) => metricChart(trend, figure))),
+    grid(shown.slice(0, CHARTS_MAX).map((statistic) => metricChart(trend, statistic))),
     omittedNote(shown.length - CHARTS_MAX, 'Charts'),
   ];
   const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
-  const others = figures.filter((figure) => !changed.has(figure) && figure.values.some(Boolean));
+  const others = figures.filter((statistic) => !changed.has(statistic) && statistic.values.some(Boolean));
   const tone = hasRegressed(trend) ? 'bad' : runs.length < RUNS_MIN || trend.isNewestLeftOut ? 'warn' : 'good';
   const stepRows = steps.map((step) => [runs[step.run]!.label, ...changeCells(step), runs[step.runBefore]!.label]);
   const driftRows = drifts.map((drift) => [formatDriftRange(trend, drift), ...changeCells(drift)]);

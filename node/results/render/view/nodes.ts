@@ -77,7 +77,7 @@ const nodeCountCell = ({ nodes, nodesLost }: LocationSummary): TableCell =>
 
 /** A summary has locations only if its nodes differ in provider or region. Summaries of older versions lack the field. */
 export function locationTable({ places = [] }: Summary): TableSection {
-  const metrics = [...new Set(places.flatMap((place) => place.metrics.map(({ metric }) => metric)))];
+  const metrics = [...new Set(places.flatMap((location) => location.metrics.map(({ metric }) => metric)))];
   return {
     title: 'Locations',
     note: 'latencies as p50 / p95',

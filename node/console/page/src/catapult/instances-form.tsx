@@ -124,8 +124,9 @@ interface RowProps {
 
 function Row({ row, clouds, isMix, onChange, onRemove }: RowProps) {
   const cloud = clouds.find(({ name }) => name === row.cloud);
-  const [place = ''] = row.region.split('/');
-  const types = cloud?.regions.find(({ region }) => region === place)?.machineTypes ?? (row.cloud === 'local' ? ['c1', 'c2', 'c4'] : []);
+  const [regionName = ''] = row.region.split('/');
+  const types =
+    cloud?.regions.find(({ region }) => region === regionName)?.machineTypes ?? (row.cloud === 'local' ? ['c1', 'c2', 'c4'] : []);
   const regions = cloud?.regions.map(({ region }) => region) ?? [];
   const text = (name: string, value: string, known: readonly string[], change: (value: string) => PlacementRow) => (
     <Field name={name} value={value} known={known} onInput={(next) => onChange(change(next))} />

@@ -56,11 +56,11 @@ export function toInstancesRequest({
   maxCostUsd,
 }: InstancesFormValues): InstancesRequest | undefined {
   if (where === 'here') return undefined;
-  const share = Math.round(Number(spotSharePercent));
+  const percent = Math.round(Number(spotSharePercent));
   return {
     on: where === 'on' ? on.filter(isComplete).map(formatOnArgument) : [],
     mix: where === 'mix' ? mix.filter(({ region }) => region.trim() !== '').map(({ cloud, region }) => `${cloud}:${region.trim()}`) : [],
-    spotSharePercent: where === 'mix' && share >= 0 && share <= 100 ? share : 0,
+    spotSharePercent: where === 'mix' && percent >= 0 && percent <= 100 ? percent : 0,
     host: host.trim() === '' ? null : host.trim(),
     maxCostUsd: amount(maxCostUsd),
   };

@@ -52,7 +52,7 @@ type ValidPlan = Extract<PlanView, { ok: true }>;
 
 export function PlanCard({ plan }: { plan: ValidPlan }) {
   const { durationMs, endpointCount, activeMax, meetingCount, shardCount, groups, curve, nodes, unplaceable, machines } = plan;
-  const figures: ReadonlyArray<readonly [string, string]> = [
+  const statistics: ReadonlyArray<readonly [string, string]> = [
     ['Duration', formatClock(durationMs)],
     ['Endpoints', formatCount(endpointCount)],
     ['Peak concurrent', formatCount(activeMax)],
@@ -71,7 +71,7 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
         </ul>
       )}
       <dl class="figures small">
-        {figures.map(([name, value]) => (
+        {statistics.map(([name, value]) => (
           <div class="figure" key={name}>
             <dt>{name}</dt>
             <dd>{value}</dd>
@@ -146,7 +146,7 @@ function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
           </thead>
           <tbody>
             {(isAll ? nodes : nodes.slice(0, INITIAL_ROWS)).map(({ name, shards, peak, cores, capacityCores }) => {
-              const share = cores / Math.max(1e-9, capacityCores);
+              const utilization = cores / Math.max(1e-9, capacityCores);
               return (
                 <tr key={name}>
                   <th scope="row">
@@ -156,12 +156,12 @@ function Nodes({ nodes }: Pick<ValidPlan, 'nodes'>) {
                   <td class="number">{formatCount(peak)}</td>
                   <td class="wide">
                     <Bar
-                      share={share}
-                      tone={share > 1 ? 'bad' : share > 0.8 ? 'warn' : 'accent'}
+                      share={utilization}
+                      tone={utilization > 1 ? 'bad' : utilization > 0.8 ? 'warn' : 'accent'}
                       label={`${cores.toFixed(2)} of ${capacityCores.toFixed(2)} cores`}
                     />
                   </td>
-                  <td class="number">{formatShare(share)}</td>
+                  <td class="number">{formatShare(utilization)}</td>
                 </tr>
               );
             })}

@@ -108,11 +108,11 @@ function momentText(plot: uPlot, atMs: number): string {
   if (!plot.over.matches(':hover')) return formatClock(atMs);
   const { fromMs, toMs } = chartWindow.range;
   const nearMs = ((toMs - fromMs) / Math.max(1, plot.over.clientWidth)) * NEAR_PX;
-  const marks = annotationsAt(currentMarks(), atMs, nearMs);
-  const labels = marks
+  const annotations = annotationsAt(currentMarks(), atMs, nearMs);
+  const labels = annotations
     .slice(0, ANNOTATIONS_SHOWN)
     .map(({ kind, text }) => `${kindNames[kind]}: ${displayText(truncateText(text, 80) ?? text)}`);
-  if (marks.length > ANNOTATIONS_SHOWN) labels.push(`${marks.length - ANNOTATIONS_SHOWN} more`);
+  if (annotations.length > ANNOTATIONS_SHOWN) labels.push(`${annotations.length - ANNOTATIONS_SHOWN} more`);
   return [formatClock(atMs), ...labels].join(' · ');
 }
 

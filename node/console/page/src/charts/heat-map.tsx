@@ -45,13 +45,13 @@ function paint(canvas: HTMLCanvasElement, metric: string, group: string, width: 
   context.rect(plot.left, plot.top, plot.width, plot.height);
   context.clip();
   context.fillStyle = themeColor('heat');
-  grid.columns.forEach(({ left, width: share }, column) => {
+  grid.columns.forEach(({ left, width: widthRatio }, column) => {
     const x = plot.left + left * plot.width;
     for (let band = 0; band < grid.bandCount; band++) {
       const strength = grid.strength[column * grid.bandCount + band] as number;
       if (strength === 0) continue;
       context.globalAlpha = strength;
-      context.fillRect(x, plot.top + plot.height - (band + 1) * bandHeight, share * plot.width + 0.4, bandHeight - 0.5);
+      context.fillRect(x, plot.top + plot.height - (band + 1) * bandHeight, widthRatio * plot.width + 0.4, bandHeight - 0.5);
     }
   });
   context.restore();
@@ -147,10 +147,10 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
 
 function readoutAt(metric: string, group: string, x: number, width: number): string {
   const { fromMs, toMs } = chartWindow.range;
-  const share = (x - GUTTER) / Math.max(1, width - GUTTER - PADDING_RIGHT);
+  const widthRatio = (x - GUTTER) / Math.max(1, width - GUTTER - PADDING_RIGHT);
   const heat = history.heat(metric, group);
-  const index = history.indexAt(fromMs + share * (toMs - fromMs));
-  if (heat === null || share < 0 || share > 1 || index < 0) return '';
+  const index = history.indexAt(fromMs + widthRatio * (toMs - fromMs));
+  if (heat === null || widthRatio < 0 || widthRatio > 1 || index < 0) return '';
   const counts = heat.counts.subarray(index * heat.bands, (index + 1) * heat.bands);
   const total = counts.reduce((sum, count) => sum + count, 0);
   const top = counts.reduce((best, count, band) => (count > (counts[best] ?? 0) ? band : best), 0);

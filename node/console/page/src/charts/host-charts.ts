@@ -28,10 +28,10 @@ const TITLES: Readonly<Record<string, string>> = {
 
 export const hostNames = (history: TimelineStore): string[] => [...new Set(history.hosts.map(({ host }) => host))].sort();
 
-function extentOf(history: TimelineStore, figure: HostMetricInfo): { readonly high: number; readonly swing: number } {
+function extentOf(history: TimelineStore, statistic: HostMetricInfo): { readonly high: number; readonly swing: number } {
   let low = Number.POSITIVE_INFINITY;
   let high = 0;
-  for (const value of history.column(hostKey(figure)) ?? []) {
+  for (const value of history.column(hostKey(statistic)) ?? []) {
     if (value < low) low = value;
     if (value > high) high = value;
   }
@@ -44,15 +44,17 @@ const titleOf = ({ metric, service, kind }: HostMetricInfo): string =>
 const labelOf = ({ metric, host, service }: HostMetricInfo): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
 
 export function hostCharts(history: TimelineStore, host: string): ChartSpec[] {
-  const figures = history.hosts.filter((figure) => host === ALL_GROUPS_KEY || figure.host === host);
-  return [...new Set([...Object.values(TITLES), ...figures.map(titleOf)])].flatMap((title): ChartSpec[] => {
-    const all = figures.filter((figure) => titleOf(figure) === title).map((figure) => ({ ...figure, ...extentOf(history, figure) }));
+  const statistics = history.hosts.filter((statistic) => host === ALL_GROUPS_KEY || statistic.host === host);
+  return [...new Set([...Object.values(TITLES), ...statistics.map(titleOf)])].flatMap((title): ChartSpec[] => {
+    const all = statistics
+      .filter((statistic) => titleOf(statistic) === title)
+      .map((statistic) => ({ ...statistic, ...extentOf(history, statistic) }));
     const unit = all.find(({ high }) => high > 0)?.unit;
     if (unit === undefined) return [];
     const lines = all
       .sort((left, right) => right.swing - left.swing)
       .slice(0, seriesColors.length)
-      .map((figure) => ({ label: labelOf(figure), read: () => history.column(hostKey(figure)) }))
+      .map((statistic) => ({ label: labelOf(statistic), read: () => history.column(hostKey(statistic)) }))
       // Sort by name, so that lines keep their colors.
       .sort((left, right) => (left.label < right.label ? -1 : 1))
       .map((line, index) => ({ ...line, tone: seriesColors[index] ?? 'dim' }));

@@ -12,7 +12,7 @@ const EXPANDED_LENGTH_MAX = 20_000;
 const COMMAND_MAX = 2000;
 
 const BreakableText = ({ text }: { text: string }) => (
-  <>{breakableSegments(text).flatMap((piece, at) => (at === 0 ? [piece] : [<wbr key={at} />, piece]))}</>
+  <>{breakableSegments(text).flatMap((segment, at) => (at === 0 ? [segment] : [<wbr key={at} />, segment]))}</>
 );
 
 /** Renders untrusted text with visible control characters. Text longer than `max` is truncated and can be expanded. */

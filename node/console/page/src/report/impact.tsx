@@ -27,13 +27,13 @@ export function ImpactOfRun({ summary: { faults, hosts = [] } }: { summary: Summ
     <>
       {faults !== undefined && (
         <TableCard section={impactTable(faults.plays)} id="run-impact">
-          {faults.plays.map((play) => (
-            <details key={`${injectionName(play)} ${play.atMs}`} open={play.impact?.outcome === 'not-recovered'}>
+          {faults.plays.map((injection) => (
+            <details key={`${injectionName(injection)} ${injection.atMs}`} open={injection.impact?.outcome === 'not-recovered'}>
               <summary>
-                <UntrustedText text={`${injectionName(play)}: ${injectionText(play)}`} max={200} />
+                <UntrustedText text={`${injectionName(injection)}: ${injectionText(injection)}`} max={200} />
               </summary>
               <ul>
-                {injectionDetails(play).map(([label, texts]) => (
+                {injectionDetails(injection).map(([label, texts]) => (
                   <li key={label}>
                     <strong>{label}</strong> <UntrustedText text={texts.join('; ')} max={1200} />
                   </li>

@@ -36,7 +36,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
   const isShort = board.phase === 'running' && board.endpointsActive < board.endpointsPlanned * 0.95;
   // The planned duration counts from the start of the load.
   const hasBegun = live.sinceT0Ms !== null;
-  const share = board.totalMs === null || board.totalMs === 0 ? 0 : board.elapsedMs / board.totalMs;
+  const progress = board.totalMs === null || board.totalMs === 0 ? 0 : board.elapsedMs / board.totalMs;
   return (
     <section class="card overview" aria-labelledby="now-title">
       <h2 class="hidden" id="now-title">
@@ -55,7 +55,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
           {formatClock(live.sinceT0Ms ?? board.elapsedMs)}
           <small>{hasBegun ? ` / ${formatClock(board.totalMs)}` : ' since startup'}</small>
         </p>
-        {hasBegun && <Bar share={share} label={`${Math.round(share * 100)} % of the planned time`} />}
+        {hasBegun && <Bar share={progress} label={`${Math.round(progress * 100)} % of the planned time`} />}
         <p class="dim scenario">
           <UntrustedText text={board.scenario} max={60} />
           {live.runId !== null && (

@@ -277,9 +277,9 @@ export class Http2Client {
     return problem;
   }
 
-  #sendAck(answer: Buffer): string | null {
+  #sendAck(ack: Buffer): string | null {
     this.#unreadAcks = this.#isStuck() ? this.#unreadAcks + 1 : 0;
-    this.#write(answer);
+    this.#write(ack);
     return this.#unreadAcks > UNREAD_ACKS_MAX ? 'the server floods PING or SETTINGS frames without reading the acknowledgments' : null;
   }
 

@@ -30,8 +30,8 @@ function fragments(unit: Uint8Array): Uint8Array[] {
   const partBytes = VIDEO_PAYLOAD_BYTES - FU_HEADER_BYTES;
   const payloads: Uint8Array[] = [];
   for (let from = 1; from < unit.length; from += partBytes) {
-    const place = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
-    payloads.push(Buffer.of((header & NRI) | FU_A, place | (header & TYPE), ...unit.subarray(from, from + partBytes)));
+    const positionFlags = (from === 1 ? FU_START : 0) | (from + partBytes >= unit.length ? FU_END : 0);
+    payloads.push(Buffer.of((header & NRI) | FU_A, positionFlags | (header & TYPE), ...unit.subarray(from, from + partBytes)));
   }
   return payloads;
 }
@@ -60,9 +60,9 @@ function contentOf({ height, number, sinceKey, isLayered }: VideoFrameInfo): Con
     return key[number & 1] as Content;
   }
   const cycle = isLayered ? layered : plain;
-  const place = sinceKey % SLICE_CYCLE;
-  cycle[place] ??= { whole: [], wholeBytes: 0, partial: aggregate(repeatSlice(height, place, isLayered ? 4 : 1)) };
-  return cycle[place];
+  const positionFlags = sinceKey % SLICE_CYCLE;
+  cycle[positionFlags] ??= { whole: [], wholeBytes: 0, partial: aggregate(repeatSlice(height, positionFlags, isLayered ? 4 : 1)) };
+  return cycle[positionFlags];
 }
 
 /** Returns the total size of the payloads that contain filler. */

@@ -19,8 +19,8 @@ export const macroblockCount = (height: FrameHeight): number => (frameWidthOf(he
 export const sinceBase = ({ isLayered, sinceKey }: VideoFrameInfo): number => (isLayered ? sinceKey % 4 : 0);
 
 export function temporalLayer(picture: VideoFrameInfo): number {
-  const place = sinceBase(picture);
-  return place % 2 === 1 ? 2 : place / 2;
+  const position = sinceBase(picture);
+  return position % 2 === 1 ? 2 : position / 2;
 }
 
 /** Writes a 15-bit picture ID with its M bit, as in VP8 and VP9. */

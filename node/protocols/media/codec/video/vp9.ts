@@ -89,8 +89,8 @@ export const vp9: VideoPayloadFormat = {
     contentOf: ({ sinceKey, isLayered, height }) => (sinceKey > 0 ? VP9_REPEAT[height] : (isLayered ? LAYERED_KEY : KEY)[height]),
     writeDescriptor(picture, isFirst, isLast, into, at) {
       const isKey = picture.sinceKey === 0;
-      const place = (isFirst ? BEGINS : 0) | (isLast ? ENDS : 0);
-      into[at] = HAS_ID | HAS_LAYERS | TOPMOST | place | (isKey ? 0 : PREDICTED) | (isKey && isFirst ? HAS_STRUCTURE : 0);
+      const positionFlags = (isFirst ? BEGINS : 0) | (isLast ? ENDS : 0);
+      into[at] = HAS_ID | HAS_LAYERS | TOPMOST | positionFlags | (isKey ? 0 : PREDICTED) | (isKey && isFirst ? HAS_STRUCTURE : 0);
       writePictureId(picture, into, at + 1);
       into[at + 3] = (temporalLayer(picture) << 5) | SWITCH_POINT;
       into[at + 4] = picture.baseNumber;
