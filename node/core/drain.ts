@@ -94,10 +94,10 @@ export function leaveSwarm(state: NodeState, effects: Effects): void {
     state.exitAtMs = state.nowMs + state.config.timing.flushMs;
     state.exitAs = {
       exit: 'stoppedByOperator',
-      message: state.departure === null ? 'told to leave' : `told to leave: ${state.departure.reason}`,
+      message: state.departure === null ? 'asked to leave' : `asked to leave: ${state.departure.reason}`,
     };
   }
   if (!isHandedOver(state) || needsReplacement(state) || state.facts.byes.has(state.config.self)) return;
-  append(state, effects, 'bye', { reason: 'told to leave' });
+  append(state, effects, 'bye', { reason: 'asked to leave' });
   state.exitAtMs = state.nowMs + LINGER_MS;
 }

@@ -58,7 +58,7 @@ export type NodeEvent =
   | { readonly type: 'breaking'; readonly nowMs: number; readonly hasActiveFault: boolean }
   /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
-  /** Coordinator only: response to 'judge'. */
+  /** Coordinator only: the result of the 'judge' effect, which evaluates the run. */
   | { readonly type: 'judged'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
   | { readonly type: 'signal'; readonly nowMs: number; readonly mode: SignalMode; readonly why?: Departure }
   | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }

@@ -19,11 +19,11 @@ import { type H323Group, RoomSystem } from './room-system.ts';
 function createAddressBook(admitTarget: (url: string) => void) {
   const names = new Map<string, string>();
   return {
-    async resolve(place: H323HostPort): Promise<H323Address> {
-      admitTarget(addressText(place));
-      const host = await resolveHost(place.host);
-      names.set(host, place.host);
-      return { host, port: place.port };
+    async resolve(target: H323HostPort): Promise<H323Address> {
+      admitTarget(addressText(target));
+      const host = await resolveHost(target.host);
+      names.set(host, target.host);
+      return { host, port: target.port };
     },
     admit(hostPort: string): void {
       const name = names.get(hostOf(hostPort));

@@ -101,7 +101,7 @@ export class JourneyCursor {
         return instruction.condition.holds(values, captured) ? at + 1 : instruction.otherwise;
       case 'choose': {
         const drawn = random();
-        const branch = instruction.cumulativeWeights.findIndex((share) => drawn < share);
+        const branch = instruction.cumulativeWeights.findIndex((limit) => drawn < limit);
         return instruction.branches.at(branch) as number;
       }
       case 'go':

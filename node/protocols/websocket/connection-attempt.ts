@@ -159,7 +159,7 @@ export class ConnectionAttempt implements WebSocketListener {
       this.#fail('silent', `closed by the endpoint: no message or pong for ${silenceMsMax} ms`);
       this.#end('lost');
     });
-    this.#silence = { receivedMs: lastReceivedMs, timer: timer };
+    this.#silence = { receivedMs: lastReceivedMs, timer };
   }
 
   onClosed({ code, example, fields, isOutOfMemory }: WebSocketClose): void {

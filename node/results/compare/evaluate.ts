@@ -87,13 +87,13 @@ interface BudgetRule {
   readonly what: string;
   readonly budget: string;
   readonly unit: MetricUnit;
-  readonly isMost: boolean;
+  readonly isUpperLimit: boolean;
   readonly limitOf: (first: number) => number;
   readonly interval: ConfidenceInterval | null;
 }
 
 function evaluate(
-  { what, budget, unit, isMost, limitOf, interval }: BudgetRule,
+  { what, budget, unit, isUpperLimit, limitOf, interval }: BudgetRule,
   first: StatisticEstimate | null,
   second: StatisticEstimate | null,
 ): BudgetResult {
@@ -107,15 +107,15 @@ function evaluate(
   };
   if (first === null || second === null) return { ...base, limit: first === null ? null : limitOf(first.value), state: 'no-samples' };
   const limit = limitOf(first.value);
-  const over = isMost ? second.value - limit : limit - second.value;
+  const over = isUpperLimit ? second.value - limit : limit - second.value;
   if (over <= 0) return { ...base, limit, state: 'pass' };
   if (interval !== null) {
-    const isSure = isMost ? first.value + interval.low > limit : first.value + interval.high < limit;
+    const isSure = isUpperLimit ? first.value + interval.low > limit : first.value + interval.high < limit;
     return { ...base, limit, state: isSure ? 'fail' : 'chance' };
   }
   // The errors of the two runs are independent, so they add in quadrature.
-  const ofFirst = isMost ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
-  const ofSecond = isMost ? second.below : second.above;
+  const ofFirst = isUpperLimit ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
+  const ofSecond = isUpperLimit ? second.below : second.above;
   return { ...base, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
 }
 
@@ -134,7 +134,7 @@ function evaluateRequests({ pairs, first: before, second: after, intervals }: Bu
     what: `${name} ${what}`,
     budget,
     unit,
-    isMost: true,
+    isUpperLimit: true,
     limitOf: (value) => value + Math.max(value * worseMax, ignored),
     interval: intervals?.(statisticKey(requestSubject({ name, type }), what === 'failed' ? 'share' : 'p95')) ?? null,
   });
@@ -170,7 +170,14 @@ function evaluateBudget(budget: Budget, { first, second, types, intervals, aggre
   const limitOf = (value: number): number => (isOfFirst ? value * (1 + change) : value + change);
   return ok(
     evaluate(
-      { what: selectorText, budget: expressionText, unit: kind === 'rate' ? 'percent' : unit, isMost: isUpperLimit, limitOf, interval },
+      {
+        what: selectorText,
+        budget: expressionText,
+        unit: kind === 'rate' ? 'percent' : unit,
+        isUpperLimit: isUpperLimit,
+        limitOf,
+        interval,
+      },
       before,
       after,
     ),

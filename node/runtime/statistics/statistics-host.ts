@@ -111,7 +111,7 @@ export class StatisticsHost {
       evaluateRecent: (interval) => this.#recent?.evaluate(interval) ?? null,
       lookAtSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
       completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
-      judge: (request) => this.collector.evaluateRun(request),
+      evaluateRun: (request) => this.collector.evaluateRun(request),
       closeReplica: () => this.#replica.close(),
       close: async () => {
         await this.#replica.close();

@@ -46,7 +46,7 @@ export interface HostCalls {
   lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
   /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
   completeOutputFiles(): Promise<boolean>;
-  judge(request: EvaluationRequest): Promise<RunEvaluation>;
+  evaluateRun(request: EvaluationRequest): Promise<RunEvaluation>;
   /** Resolves once everything that the replica received is counted. It then accepts nothing more. */
   closeReplica(): Promise<void>;
   /** Resolves once everything is on disk. */

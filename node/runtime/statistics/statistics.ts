@@ -281,7 +281,7 @@ export class Statistics {
     const { notes, lostAtMs } = this.#init;
     this.#sendState({ isUrgent: true });
     // The notes are copied, because the facts are written again when the artifacts are known and must not change.
-    const written = link.call('judge', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
+    const written = link.call('evaluateRun', { ...input, notes: [...notes.notes], lostAtMs }).then(({ report, saved }) => {
       [this.#report, this.#saved] = [report, saved];
       return report;
     });

@@ -4,7 +4,6 @@
 
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { sum } from '../../stats/numbers.ts';
 import { BYTES_PER_MB } from '../../stats/units.ts';
 import type { WorkerHealth } from './protocol.ts';
 
@@ -97,7 +96,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
 
 /** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
 function percentile(buckets: Uint32Array, quantile: number): number {
-  const total = sum(buckets);
+  const total = buckets.reduce((sum, count) => sum + count, 0);
   let seen = 0;
   for (const [index, count] of buckets.entries()) {
     seen += count;

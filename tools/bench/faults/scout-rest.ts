@@ -7,8 +7,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { out } from '../../../node/adapters/terminal.ts';
-import { sumOf } from '../../../node/faults/scout/meters/meter.ts';
 import { numberAfter } from '../../../node/faults/scout/meters/proc-text.ts';
+import { sum } from '../../../node/stats/numbers.ts';
 import { startTarget } from '../../../node/target/target.ts';
 import type { BenchOptions, BenchResult } from '../../bench-helpers.ts';
 import { kill, pidOf, type SwarmHarness, sleep, statusOf, until, withSwarmHarness } from '../../lab/swarm-harness.ts';
@@ -36,8 +36,7 @@ groups:
 `;
 
 const busyMs = (pid: number): number =>
-  sumOf(readdirSync(`/proc/${pid}/task`).map((task) => Number.parseFloat(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8')))) /
-  1e6;
+  sum(readdirSync(`/proc/${pid}/task`).map((task) => Number.parseFloat(readFileSync(`/proc/${pid}/task/${task}/schedstat`, 'utf8')))) / 1e6;
 
 async function costOf(pid: number, seconds: number): Promise<Cost> {
   const from = { atMs: monotonicNowMs(), busyMs: busyMs(pid) };
