@@ -46,7 +46,7 @@ const quilt = (...args: string[]) => spawnSync(process.execPath, [entry, ...args
 it.each<[string, string[], RegExp]>([
   ['an empty scenario', ['run', 'empty.yaml'], /a scenario must be a map of keys/],
   ['a folder as the scenario', ['run', 'folder.yaml'], /is a folder/],
-  ['an executable as the scenario', ['run', 'program.yaml'], /is a program, not text/],
+  ['an executable as the scenario', ['run', 'program.yaml'], /is an executable, not text/],
   ['a huge scenario', ['run', 'huge.yaml'], /larger than 1 MiB/],
   ['an alias inside its own anchor', ['run', 'circle.yaml'], /aliases/],
   ['a deeply nested scenario', ['run', 'deep.yaml'], /nested too deeply/],
