@@ -31,7 +31,13 @@ export interface HostSetup {
 }
 
 /** State derived from the log. It is large, so it is sent only when the log has changed. */
-export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'assignmentState'>;
+export type LogSnapshot = Pick<NodeState, 'facts' | 'chain' | 'coordinator' | 'coordinators' | 'assignmentState'>;
+
+/** Every other field keeps its initial value in the thread's copy, so this must include all that the statistics read. */
+export function logSnapshotOf({ facts, chain, coordinator, coordinators, assignmentState }: NodeState): LogSnapshot {
+  return { facts: { ...facts, ready: new Map() }, chain, coordinator, coordinators, assignmentState };
+}
+
 /** State that changes independently of the log. */
 export type VolatileSnapshot = Pick<NodeState, 'nowMs' | 'clock' | 'startBlocker' | 'orphanSinceMs'> & {
   /** The term in which this node is the acting coordinator, or null. */

@@ -29,6 +29,7 @@ import type { FromReplica } from './replica-runner.ts';
 import { dashboardFacts } from './run-facts.ts';
 import { type HostEvent, StatisticsLink } from './statistics-link.ts';
 import type { ToHost } from './statistics-messages.ts';
+import { logSnapshotOf } from './statistics-messages.ts';
 
 export interface StatisticsInit
   extends Pick<
@@ -193,14 +194,14 @@ export class Statistics {
 
   #sendState({ isUrgent = false } = {}): void {
     const { state, clock } = this.#init;
-    const { facts, chain, coordinator, assignmentState, startBlocker, orphanSinceMs } = state;
+    const { coordinator, assignmentState, startBlocker, orphanSinceMs } = state;
     const nowMs = clock.nowMs();
     const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
     this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, startBlocker, orphanSinceMs, actingTerm } });
     const version = `${state.log.size} ${assignmentState?.count}`;
     if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
     if (this.#link?.localHost) this.#link.localHost.collector.aggregateWaiting();
-    else this.send({ type: 'log', snapshot: { facts: { ...facts, ready: new Map() }, chain, coordinator, assignmentState } });
+    else this.send({ type: 'log', snapshot: logSnapshotOf(state) });
     this.#logSent = { version, nextMs: nowMs + SNAPSHOT_SPACING * (clock.nowMs() - nowMs) };
   }
 
