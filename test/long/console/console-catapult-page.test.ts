@@ -267,7 +267,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await card.getByText(started === 'failed' ? 'ended without a run, exit 113' : 'in progress').waitFor();
     await card.getByText('quilt-swarm launch spike.yaml').first().waitFor();
     expect(await card.getByRole('listitem').last().textContent()).toContain(
-      started === 'failed' ? 'QUILT_LAUNCH_SHORT' : '9 machines are starting',
+      started === 'failed' ? 'QUILT_LAUNCH_SHORT' : '9 instances are starting',
     );
     expect(await card.textContent()).toContain('␛[31m⟨202e⟩evil');
     expect(await page.locator('#app img').count()).toBe(0);
