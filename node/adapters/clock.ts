@@ -1,7 +1,8 @@
-// The only module that reads the system clocks; all other code receives times as numbers.
+// Reads the system clocks for the swarm, whose other code receives times as numbers. The test target and the console
+// page have their own clock modules.
 //
 // `monotonicNowMs` reads CLOCK_MONOTONIC, which counts from boot, never jumps, and is shared by all processes on the
-// machine, so a node can pass absolute times (T0, grant expiry) to its workers. Leases, deadlines and latencies use it;
+// machine, so a node can pass absolute times (T0, lease expiry) to its workers. Leases, deadlines and latencies use it;
 // offsets between machines are estimated from round trips (core/clock.ts). `wallNowMs` is used for file names, for
 // certificate and ticket expiry, and to detect clock steps.
 

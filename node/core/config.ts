@@ -1,5 +1,5 @@
-// Node configuration, split as in TigerBeetle: Timing must be identical on every node of a swarm (it is part of the
-// ticket's wire version), whereas NodeConfig may differ. Functions that need keys (seal, verifyCommand) are injected,
+// Node configuration, split as in TigerBeetle: Timing must be identical on every node of a swarm (it is derived from
+// the ticket), whereas NodeConfig may differ. Functions that need keys (seal, verifyCommand) are injected,
 // and must be synchronous and deterministic.
 
 import type { Capabilities, Entry, EntryDraft, NodeId, NodeRole, SignedCommand } from './messages.ts';
@@ -42,7 +42,10 @@ export interface Timing {
   readonly observerWaitMs: number;
 }
 
-/** How long a coordinator may be unreachable before it counts as lost. */
+/**
+ * How long a coordinator may be unreachable before it counts as lost. Tickets omit the default, so changing it changes
+ * the meaning of existing tickets.
+ */
 export const COORDINATOR_TIMEOUT_MS = { min: 2000, default: 10_000, max: 300_000 } as const;
 
 /** Above this many load nodes, the coordinator's cost per node matters more than the last 100 ms of a start. */

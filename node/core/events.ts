@@ -58,8 +58,8 @@ export type NodeEvent =
   | { readonly type: 'breaking'; readonly nowMs: number; readonly hasActiveFault: boolean }
   /** Coordinator only: the merged statistics crossed a threshold with abortOnFail, or the scenario requested an abort. */
   | { readonly type: 'abort-wanted'; readonly nowMs: number; readonly reason: EndReason; readonly message: string }
-  /** Coordinator only: the result of the 'judge' effect, which evaluates the run. */
-  | { readonly type: 'judged'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
+  /** Coordinator only: the result of the 'evaluate' effect. */
+  | { readonly type: 'evaluated'; readonly nowMs: number; readonly exit: ExitName; readonly message: string }
   | { readonly type: 'signal'; readonly nowMs: number; readonly mode: SignalMode; readonly why?: Departure }
   | { readonly type: 'storage-failed'; readonly nowMs: number; readonly message: string }
   | { readonly type: 'clock-jumped'; readonly nowMs: number; readonly byMs: number };
@@ -86,8 +86,8 @@ export type StartEffect =
   /** The load has ended, so close the open window now instead of at the end of its second. Responds with 'window-closed'. */
   | { readonly what: 'close-window' }
   | { readonly what: 'teardown'; readonly claim: Claim; readonly meetings: readonly number[] }
-  /** Coordinator only: no more windows are expected, so evaluate the run and write the report. Responds with 'judged'. */
-  | { readonly what: 'judge'; readonly reason: EndReason; readonly message: string; readonly missing: readonly MissingWindows[] };
+  /** Coordinator only: no more windows are expected, so evaluate the run and write the report. Responds with 'evaluated'. */
+  | { readonly what: 'evaluate'; readonly reason: EndReason; readonly message: string; readonly missing: readonly MissingWindows[] };
 
 /**
  * 'leave': leave gracefully (first SIGINT or SIGTERM). 'now': exit immediately (second signal). 'orphaned': exit

@@ -1,6 +1,6 @@
 // The exit conditions that each node enforces independently (P5): no coordinator for the grace period, the run's time
-// limit, a swarm that never formed, a sealed run, and a signal. Every deadline uses only the local clock, and none
-// waits for the network.
+// limit, a swarm that never formed, and a sealed run. Every deadline uses only the local clock, and none waits for the
+// network.
 
 import type { ExitName } from '../base/errors.ts';
 import { append } from './append.ts';

@@ -248,7 +248,7 @@ function draining(state: NodeState, effects: Effects, leader: LeaderState): void
     const missing = finalMissingWindows(state, leader);
     if (missing === null) return;
     leader.evaluation = 'asked';
-    effects.start.push({ what: 'judge', reason, message: state.chain.endMessage, missing });
+    effects.start.push({ what: 'evaluate', reason, message: state.chain.endMessage, missing });
   }
   if (leader.verdict !== null && leader.evaluation !== 'done') {
     leader.evaluation = 'done';

@@ -219,7 +219,7 @@ function handle(state: NodeState, effects: Effects, event: NodeEvent): void {
     case 'abort-wanted':
       if (state.leader !== null) state.leader.abort = { reason: event.reason, message: event.message };
       return;
-    case 'judged':
+    case 'evaluated':
       if (state.leader !== null) state.leader.verdict = { exit: event.exit, message: event.message };
       return;
     case 'signal':

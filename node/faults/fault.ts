@@ -1,4 +1,4 @@
-// The interface of a fault type, which is a file in this folder that exports `faultType`. A fault type never changes a
+// The interface of a fault type, which is a file in types/ that exports `faultType`. A fault type never changes a
 // host itself. It returns data that describes each change, how to undo it, and how to verify that it is gone; the scout
 // journals that data and then applies it. Any process that finds the journal can therefore heal the host, or print the
 // commands for an operator, without the fault type.

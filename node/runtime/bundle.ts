@@ -77,11 +77,11 @@ export function packBundle({ scenarioPath, scenarioText, variables, tags, paths,
     }
   }
   if (sizeBytes > BUNDLE_BYTES_MAX || files.size >= BUNDLE_FILES_MAX) {
-    const message = `the scenario and its files exceed ${BUNDLE_BYTES_MAX} bytes or ${BUNDLE_FILES_MAX} files`;
+    const message = `the scenario and its files exceed ${BUNDLE_BYTES_MAX} bytes or ${BUNDLE_FILES_MAX - 1} files`;
     problems.push({
       code: 'QUILT_BUNDLE_SIZE',
       message,
-      hint: 'Every node fetches them: keep bulk data in the target.',
+      hint: 'Every node downloads them: reduce their size or number.',
       file: scenarioPath,
     });
   }

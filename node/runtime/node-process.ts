@@ -261,7 +261,7 @@ class RunningNode {
       case 'close-window':
         this.#pool?.flush();
         return this.#windows.closeEarly();
-      case 'judge':
+      case 'evaluate':
         return this.#statistics.evaluateRun(start);
     }
   }

@@ -153,7 +153,7 @@ export function recordInHistogram(histogram: Histogram, value: number): boolean 
 }
 
 /**
- * Like `record`, but also resolves values between two thousandths if rounding would lose precision. Times do not use
+ * Like `recordInHistogram`, but resolves values between two thousandths if rounding would lose precision. Times do not use
  * it, because nothing is measured below a microsecond and counting every short time twice is expensive.
  */
 export function recordFinely(histogram: Histogram, value: number): boolean {

@@ -230,7 +230,7 @@ const BUGS: readonly Bug[] = [
   {
     name: 'no node waits for the verdict',
     spec: faultFreeSpec({ healMs: 5_000 }),
-    sabotage: { event: (event) => (event.type === 'judged' ? null : event) },
+    sabotage: { event: (event) => (event.type === 'evaluated' ? null : event) },
     alarm: /^P5: .*the run ended without a verdict/,
   },
   {
@@ -265,7 +265,7 @@ const BUGS: readonly Bug[] = [
     spec: cutOffAndCrashed,
     sabotage: {
       effects: (effects) => {
-        for (const start of effects.start) if (start.what === 'judge') (start as { missing: unknown }).missing = [];
+        for (const start of effects.start) if (start.what === 'evaluate') (start as { missing: unknown }).missing = [];
         return effects;
       },
     },

@@ -81,7 +81,7 @@ export function describeEvent(event: NodeEvent): string {
       return `window-closed ${event.window.number}`;
     case 'order':
       return `order ${event.order.order.order}`;
-    case 'judged':
+    case 'evaluated':
       return `judged ${event.exit}`;
     case 'meetings-provisioned':
     case 'provision-failed':
@@ -103,7 +103,7 @@ function startText(start: StartEffect): string {
       return `load ${claimText(start.claim)} from ${Math.round(start.fromMs)}`;
     case 'grant':
       return `grant ${Math.round(start.untilMs)}`;
-    case 'judge':
+    case 'evaluate':
       return `judge ${start.reason} missing[${start.missing.map((gap) => `${gap.node}:${gap.from}-${gap.to ?? ''}`).join(' ')}]`;
     default:
       return start.what;

@@ -104,12 +104,12 @@ function performStart(world: SimWorld, node: SimNode, start: StartEffect): void 
     case 'close-window':
       world.eventQueue.after(chance.between(2, 200), node.closeWindow);
       return;
-    case 'judge':
+    case 'evaluate':
       world.counts.judged += 1;
       countName(world.counts.endings, start.reason);
       world.checkers.judges(node, start);
       respond(world, node, chance.between(20, 800), {
-        type: 'judged',
+        type: 'evaluated',
         nowMs: 0,
         exit: EXIT_OF_REASON[start.reason],
         message: start.message,

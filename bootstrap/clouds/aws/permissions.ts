@@ -12,13 +12,13 @@ export type PermissionScope =
   /** Any resource: EC2 supports no narrower scope for the action. */
   | 'any'
   /** Resources with the run tag. */
-  | 'marked'
+  | 'tagged'
   /** Instances and volumes, only if the same request tags them. */
-  | 'marking'
+  | 'tag-on-create'
   /** Public SSM parameters. */
   | 'public-parameters'
   /** Only as part of one of the create actions. */
-  | 'while-making'
+  | 'during-create'
   /** Only to EC2 instances, and only roles named quilt-*. */
   | 'own-roles';
 
@@ -29,26 +29,26 @@ export interface PermissionRow {
 }
 
 export const permissionRows: readonly PermissionRow[] = [
-  { action: 'ec2:RunInstances', scope: 'marking', why: 'launches instances' },
-  { action: 'ec2:CreateTags', scope: 'while-making', why: 'tags resources on creation' },
+  { action: 'ec2:RunInstances', scope: 'tag-on-create', why: 'launches instances' },
+  { action: 'ec2:CreateTags', scope: 'during-create', why: 'tags resources on creation' },
   { action: 'ssm:GetParameters', scope: 'public-parameters', why: 'finds the current image' },
   { action: 'ec2:DescribeInstances', scope: 'any', why: 'lists the instances of a run' },
-  { action: 'ec2:TerminateInstances', scope: 'marked', why: 'terminates instances' },
+  { action: 'ec2:TerminateInstances', scope: 'tagged', why: 'terminates instances' },
   { action: 'ec2:CreateSecurityGroup', scope: 'any', why: 'one group for the load instances of a run, and one for its committee' },
   { action: 'ec2:DescribeSecurityGroups', scope: 'any', why: 'finds the group of a run' },
   {
     action: 'ec2:AuthorizeSecurityGroupIngress',
-    scope: 'marked',
+    scope: 'tagged',
     why: 'opens the mesh port, and the bundle port on the committee',
   },
-  { action: 'ec2:DeleteSecurityGroup', scope: 'marked', why: 'deletes the security group' },
+  { action: 'ec2:DeleteSecurityGroup', scope: 'tagged', why: 'deletes the security group' },
   { action: 'ec2:AllocateAddress', scope: 'any', why: 'allocates an Elastic IP address per instance, if requested' },
   { action: 'ec2:DescribeAddresses', scope: 'any', why: 'finds the addresses of a run' },
   { action: 'ec2:AssociateAddress', scope: 'any', why: 'attaches an address' },
   { action: 'ec2:DisassociateAddress', scope: 'any', why: 'detaches an address' },
-  { action: 'ec2:ReleaseAddress', scope: 'marked', why: 'releases an address' },
+  { action: 'ec2:ReleaseAddress', scope: 'tagged', why: 'releases an address' },
   { action: 'ec2:DescribeVolumes', scope: 'any', why: 'finds the retained volumes of a run' },
-  { action: 'ec2:DeleteVolume', scope: 'marked', why: 'deletes retained volumes' },
+  { action: 'ec2:DeleteVolume', scope: 'tagged', why: 'deletes retained volumes' },
   { action: 'iam:PassRole', scope: 'own-roles', why: 'gives instances the role of QUILT_AWS_INSTANCE_PROFILE, if it is set' },
   { action: 'ec2:DescribeSubnets', scope: 'any', why: 'finds the VPC of QUILT_AWS_SUBNET, if it is set' },
   { action: 'ec2:DescribeLaunchTemplateVersions', scope: 'any', why: 'reads the settings of QUILT_AWS_LAUNCH_TEMPLATE' },
@@ -95,15 +95,15 @@ function policyStatements(): readonly Statement[] {
     {
       Sid: 'Make',
       Effect: 'Allow',
-      Action: actionsOf('marking'),
+      Action: actionsOf('tag-on-create'),
       Resource: arnsOf(CREATED_RESOURCES),
       Condition: hasRunTag('RequestTag'),
     },
-    { Sid: 'MakeWith', Effect: 'Allow', Action: actionsOf('marking'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
+    { Sid: 'MakeWith', Effect: 'Allow', Action: actionsOf('tag-on-create'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
     {
       Sid: 'Mark',
       Effect: 'Allow',
-      Action: actionsOf('while-making'),
+      Action: actionsOf('during-create'),
       Resource: '*',
       Condition: { StringEquals: { 'ec2:CreateAction': CREATE_ACTIONS } },
     },
@@ -114,7 +114,7 @@ function policyStatements(): readonly Statement[] {
       Resource: 'arn:*:iam::*:role/quilt-*',
       Condition: { StringEquals: { 'iam:PassedToService': ['ec2.amazonaws.com', 'ec2.amazonaws.com.cn'] } },
     },
-    { Sid: 'Marked', Effect: 'Allow', Action: actionsOf('marked'), Resource: '*', Condition: hasRunTag('ResourceTag') },
+    { Sid: 'Marked', Effect: 'Allow', Action: actionsOf('tagged'), Resource: '*', Condition: hasRunTag('ResourceTag') },
   ];
 }
 

@@ -119,7 +119,7 @@ export function openAwsClient(library: AwsSdk, init: SdkInit): AwsClient {
       if (!Number.isNaN(wallMs)) onProviderTime?.(wallMs);
       return output;
     };
-  client.middlewareStack.add(reportServerTime, { step: 'deserialize', name: 'tellTime' });
+  client.middlewareStack.add(reportServerTime, { step: 'deserialize', name: 'reportServerTime' });
   const send = async (name: string, input: unknown): Promise<unknown> => {
     const Command = library.commands[`${name}Command`];
     if (Command === undefined) throw new Error(`the AWS SDK has no ${name}Command`);

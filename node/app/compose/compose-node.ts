@@ -80,7 +80,7 @@ export interface ComposeInit {
   /** If the swarm has not formed within this time, all nodes exit with 113. */
   readonly formMsMax: number;
   readonly version: string;
-  /** Folder of the simulator builds. */
+  /** Folder of the --with files. */
   readonly extrasFolder?: string | null | undefined;
   readonly artifacts?: ArtifactsOptions;
   readonly outputs?: OutputsOptions | undefined;

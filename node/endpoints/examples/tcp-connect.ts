@@ -1,6 +1,6 @@
 // Endpoint type `tcp-connect`: opens a TCP connection at a fixed interval and measures the connect time. This is the
-// manual's example of a complete endpoint type in one file. To enable it, move it to node/endpoints/tcp-connect.ts; no
-// registration is needed.
+// manual's example of a complete endpoint type in one file. To enable it, move it to
+// node/endpoints/tcp-connect/index.ts; no registration is needed.
 
 import { connect } from 'node:net';
 import { z } from 'zod';

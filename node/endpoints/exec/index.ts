@@ -70,6 +70,7 @@ function check(options: ExecOptions, facts: ValidationEnvironment): Problem[] {
   }
   for (const argument of command) {
     const path = FILE_IN_FLAG.exec(argument)?.[1];
+    // The result is not needed: the call registers the file, so that it is sent to the nodes.
     if (path !== undefined) facts.fileExists(path);
   }
   const [program = ''] = command;

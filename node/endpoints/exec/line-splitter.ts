@@ -1,6 +1,6 @@
-// Splits a byte stream into lines of limited length. An overlong line is reported and discarded, because a program that
-// never writes a newline would otherwise exhaust the worker's memory. Decoding is per line, so a character that spans
-// two chunks stays intact.
+// Splits a byte stream into lines of limited length. An overlong line is reported, and it and all later input are
+// discarded, because a program that never writes a newline would otherwise exhaust the worker's memory. Decoding is per
+// line, so a character that spans two chunks stays intact.
 
 export interface LineSplitter {
   readonly push: (chunk: Buffer) => void;

@@ -130,7 +130,7 @@ export class JourneyEndpoint implements Endpoint {
         index++;
         break;
       }
-      if (end === 'broken off') continue;
+      if (end === 'aborted') continue;
       iterations.add(1);
       const isFollowed = options.every === undefined && index + 1 < timesMax;
       iterationDuration.record((await this.#iterationEndMs(isFollowed)) - beganMs);
@@ -167,7 +167,7 @@ export class JourneyEndpoint implements Endpoint {
   }
 
   /** Runs one iteration of the journey. 'over' means that the session has ended. */
-  async #iterate(): Promise<'whole' | 'broken off' | 'over'> {
+  async #iterate(): Promise<'complete' | 'aborted' | 'over'> {
     const { options, journeys, transport } = this.#group;
     const { program } = journeys;
     const { clock } = transport;
@@ -191,7 +191,7 @@ export class JourneyEndpoint implements Endpoint {
         if (this.#cursor.unmet === null) continue;
         this.#context.fail('until-unmet', `the loop ended without meeting its condition: ${this.#cursor.unmet.description}`);
         if (options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'over' : 'broken off';
+        return options.onFailure === 'leave' ? 'over' : 'aborted';
       }
       const { call, think, repeat } = instruction;
       isIdle = false;
@@ -208,12 +208,12 @@ export class JourneyEndpoint implements Endpoint {
         const pauseMs = outcome === 'no-answer' ? Math.max(RETRY_PAUSE_MS_MIN, options.retryPause) : 0;
         this.#dueMs = this.#caller.lastEndMs + Math.max(pauseMs, this.#thinkMs(think));
         if (outcome === 'ok' || options.onFailure === 'continue') continue;
-        return options.onFailure === 'leave' ? 'over' : 'broken off';
+        return options.onFailure === 'leave' ? 'over' : 'aborted';
       }
     }
     // The iteration made no request, so pause before the next one.
     if (isIdle) this.#dueMs = Math.max(this.#dueMs, clock.nowMs() + Math.max(RETRY_PAUSE_MS_MIN, options.retryPause));
-    return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'whole' : 'over';
+    return !isIdle || (await clock.until(this.#dueMs, signal)) === 'due' ? 'complete' : 'over';
   }
 
   /** Performs the `after` requests, within the remaining grace period if the endpoint was asked to leave. */

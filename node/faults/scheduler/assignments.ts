@@ -26,7 +26,7 @@ export const createFaultAssignments = (): FaultAssignments => ({ taken: new Set(
 export type FaultAction =
   | { readonly do: 'carry-out'; readonly task: FaultTask }
   | { readonly do: 'heal'; readonly id: string; readonly why: string }
-  | { readonly do: 'tell'; readonly id: string; readonly outcome: FaultOutcome };
+  | { readonly do: 'report'; readonly id: string; readonly outcome: FaultOutcome };
 
 const BY_OPERATOR = 'the operator requested healing';
 
@@ -49,11 +49,11 @@ function acceptDispatch(state: NodeState, record: InjectionRecord, dispatch: Fau
   const { id, fault } = record;
   const before = record.nodes.get(state.config.self)?.at(-1)?.outcome.is;
   // Applied by an earlier process of this node. A node starts only after its journal has been healed.
-  if (before === 'applied') return [{ do: 'tell', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
+  if (before === 'applied') return [{ do: 'report', id, outcome: { is: 'healed', why: 'this node was restarted' } }];
   if (before !== undefined) return [];
   const atMs = dispatch.atSwarmMs - state.clock.offsetMs;
   const why = rejectionReason(state, record, nowMs - atMs, nowMs);
-  if (why !== null) return [{ do: 'tell', id, outcome: { is: 'refused', why } }];
+  if (why !== null) return [{ do: 'report', id, outcome: { is: 'refused', why } }];
   return [{ do: 'carry-out', task: { id, fault, atMs, seed: dispatch.seed, peerContext: peerContextOf(state) } }];
 }
 

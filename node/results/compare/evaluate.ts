@@ -174,7 +174,7 @@ function evaluateBudget(budget: Budget, { first, second, types, intervals, aggre
         what: selectorText,
         budget: expressionText,
         unit: kind === 'rate' ? 'percent' : unit,
-        isUpperLimit: isUpperLimit,
+        isUpperLimit,
         limitOf,
         interval,
       },

@@ -109,7 +109,7 @@ export class StatisticsHost {
       timeline: (fromMs) => this.collector.timeline(fromMs),
       hasWindowsOf: (nodes) => this.collector.hasWindowsOf(nodes),
       evaluateRecent: (interval) => this.#recent?.evaluate(interval) ?? null,
-      lookAtSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
+      pollSearch: (swarm) => this.#search?.poll(swarm, this.#swarmNowMs()) ?? null,
       completeOutputFiles: () => this.#outputFiles.complete(readWindows(runFolder.path)),
       evaluateRun: (request) => this.collector.evaluateRun(request),
       closeReplica: () => this.#replica.close(),
@@ -128,7 +128,7 @@ export class StatisticsHost {
       case 'log':
         Object.assign(this.state, message.snapshot);
         return this.collector.aggregateWaiting();
-      case 'moment': {
+      case 'snapshot': {
         const { actingTerm, ...moment } = message.snapshot;
         Object.assign(this.state, moment);
         this.#actingTerm = actingTerm;

@@ -49,7 +49,7 @@ export interface HostCalls {
   timeline(fromMs: number | undefined): LiveTimeline | null;
   hasWindowsOf(nodes: Summary['nodes']): boolean;
   evaluateRecent(interval: SwarmInterval): RecentEvaluations | null;
-  lookAtSearch(swarm: SearchedSwarm): SearchProgress | null;
+  pollSearch(swarm: SearchedSwarm): SearchProgress | null;
   /** Adds the windows from windows.bin that the output files lack. Resolves to false if that took too long. */
   completeOutputFiles(): Promise<boolean>;
   evaluateRun(request: EvaluationRequest): Promise<RunEvaluation>;
@@ -61,7 +61,7 @@ export interface HostCalls {
 
 export type ToHost =
   | { readonly type: 'log'; readonly snapshot: LogSnapshot }
-  | { readonly type: 'moment'; readonly snapshot: VolatileSnapshot }
+  | { readonly type: 'snapshot'; readonly snapshot: VolatileSnapshot }
   | { readonly type: 'run'; readonly run: LoadedRun }
   | { readonly type: 'add'; readonly groups: readonly WindowGroup[] }
   | { readonly type: 'search'; readonly plan: SearchPlan }

@@ -112,7 +112,7 @@ export class Statistics {
   startSearch(plan: SearchPlan): ReturnType<NodeProcess['startSearch']> {
     this.#searchPlan = plan;
     this.send({ type: 'search', plan });
-    return async (swarm) => (await this.#link?.call('lookAtSearch', swarm).catch(this.#onCallFailed)) ?? null;
+    return async (swarm) => (await this.#link?.call('pollSearch', swarm).catch(this.#onCallFailed)) ?? null;
   }
 
   /** For the coordinator of a run with a fault schedule. The callback is not called if the host has ended. */
@@ -197,7 +197,7 @@ export class Statistics {
     const { coordinator, assignmentState, startBlocker, orphanSinceMs } = state;
     const nowMs = clock.nowMs();
     const actingTerm = isActing(state, nowMs) ? (coordinator?.term ?? null) : null;
-    this.send({ type: 'moment', snapshot: { nowMs: state.nowMs, clock: state.clock, startBlocker, orphanSinceMs, actingTerm } });
+    this.send({ type: 'snapshot', snapshot: { nowMs: state.nowMs, clock: state.clock, startBlocker, orphanSinceMs, actingTerm } });
     const version = `${state.log.size} ${assignmentState?.count}`;
     if (version === this.#logSent.version || (nowMs < this.#logSent.nextMs && !isUrgent)) return;
     if (this.#link?.localHost) this.#link.localHost.collector.aggregateWaiting();
@@ -293,12 +293,12 @@ export class Statistics {
   /** Evaluates the run, writes the report, and passes the verdict to the core. */
   evaluateRun(input: EvaluationInput): void {
     const { log, emit } = this.#init;
-    if (this.#run === null) return emit({ type: 'judged', exit: 'setupFailed', message: input.message });
+    if (this.#run === null) return emit({ type: 'evaluated', exit: 'setupFailed', message: input.message });
     this.#write(this.#link ?? this.#connect(undefined), input).then(
-      ({ summary: { verdict } }) => emit({ type: 'judged', exit: verdict.exit, message: verdict.reasons[0]?.message ?? 'passed' }),
+      ({ summary: { verdict } }) => emit({ type: 'evaluated', exit: verdict.exit, message: verdict.reasons[0]?.message ?? 'passed' }),
       (error: Error) => {
         log.error({ error: error.stack }, 'report not written');
-        emit({ type: 'judged', exit: 'internalFault', message: `the report could not be written: ${error.message}` });
+        emit({ type: 'evaluated', exit: 'internalFault', message: `the report could not be written: ${error.message}` });
       },
     );
   }

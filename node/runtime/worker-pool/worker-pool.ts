@@ -98,7 +98,7 @@ class Pool implements WorkerPool {
         initialMessages: () => [
           ...factMessages(this.#facts),
           { type: 'grant', untilMs: this.#grantUntilMs },
-          ...this.#activeFaults().map((trouble) => ({ type: 'trouble', trouble }) as const),
+          ...this.#activeFaults().map((trouble) => ({ type: 'client-fault', trouble }) as const),
         ],
         onMessage: (from, message) => this.#onMessage(from, message),
         onDeath: (from, description) => this.#onDeath(from, description),
@@ -183,7 +183,7 @@ class Pool implements WorkerPool {
 
   injectFault(trouble: TimedClientFault): void {
     this.#faults = [...this.#activeFaults(), trouble];
-    this.#broadcast({ type: 'trouble', trouble });
+    this.#broadcast({ type: 'client-fault', trouble });
   }
 
   healFault(id: string): void {

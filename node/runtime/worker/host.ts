@@ -125,7 +125,7 @@ class WorkerHostImpl implements WorkerHost {
       case 'teardown':
         this.#ready?.meetingRegistry.teardown(message.id, message.meetings);
         break;
-      case 'trouble':
+      case 'client-fault':
         this.#ready?.clientFaults.add(message.trouble);
         break;
       case 'relieve':

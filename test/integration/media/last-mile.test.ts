@@ -30,7 +30,7 @@ async function start(groupsAt: (target: Target) => Record<string, object>) {
   await until('all endpoints have joined', () => trendOf(lab.metric('ep_join_duration')).count === 2 * names.length);
   const injectFault = (what: ClientFault['what']): void =>
     lab.host.handle({
-      type: 'trouble',
+      type: 'client-fault',
       trouble: { id: 'a', groups: names, share: 1, what, seed: 1, atMs: lab.nowMs(), untilMs: lab.nowMs() + 60_000 },
     });
   return { lab, target, injectFault };

@@ -107,7 +107,7 @@ function describeStart(start: StartEffect): string | null {
   if (start.what === 'grant') return null;
   const claim = 'claim' in start ? ` ${start.claim.shard}.${start.claim.epoch}` : '';
   const claims = start.what === 'prepare' ? ` ${start.claims.map((one) => `${one.shard}.${one.epoch}`).join(' ')}` : '';
-  const judge = start.what === 'judge' ? ` ${start.reason} missing ${compactJson(start.missing)}` : '';
+  const judge = start.what === 'evaluate' ? ` ${start.reason} missing ${compactJson(start.missing)}` : '';
   const load = start.what === 'load' ? ` from ${Math.round(start.fromMs)}` : '';
   return `${start.what}${claim}${claims}${load}${judge}`;
 }
@@ -160,8 +160,8 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
     if (start.what === 'teardown')
       post(DELAY_MS.worker, id, { type: 'torn-down', claim: start.claim, meetings: start.meetings, failures: 0 });
     if (start.what === 'close-window') post(1, id, nextWindow(id));
-    if (start.what === 'judge')
-      post(10, id, { type: 'judged', exit: start.reason === 'completed' ? 'pass' : 'quorumLost', message: 'judged' });
+    if (start.what === 'evaluate')
+      post(10, id, { type: 'evaluated', exit: start.reason === 'completed' ? 'pass' : 'quorumLost', message: 'judged' });
   };
   const perform = (id: NodeId, effects: Effects): void => {
     const writeLine = (text: string): void => void lines.push(`${String(nowMs).padStart(6)} ${id.padEnd(4)} ${text}`);

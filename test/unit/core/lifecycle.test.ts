@@ -217,7 +217,7 @@ it('a joiner admitted only by a deposed coordinator is reported as missing', () 
   const claim = sealForTests({ author: 'x0', seq: 2, prev: hello.hash, lamport: 2, kind: 'claim', body: { decision, claims } });
   story.give(coordinator!.node, { type: 'message', from: 'x0', message: { type: 'entries', entries: [hello, claim] } });
   expect(endOf(story).reason).toBe('completed');
-  expect(story.lines.filter((line) => line.includes('starts judge'))).toEqual([expect.stringContaining('node:x0,from:1,to:null')]);
+  expect(story.lines.filter((line) => line.includes('starts evaluate'))).toEqual([expect.stringContaining('node:x0,from:1,to:null')]);
 });
 
 describe('a lost node', () => {

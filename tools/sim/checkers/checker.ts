@@ -22,7 +22,7 @@ export function failGuarantee(promise: GuaranteeName, message: string): never {
   throw new SimAlarm(promise, message);
 }
 
-export type EvaluateEffect = Extract<StartEffect, { what: 'judge' }>;
+export type EvaluateEffect = Extract<StartEffect, { what: 'evaluate' }>;
 
 export interface Checkers {
   /** Called right after a step, before its effects are performed. */

@@ -52,7 +52,7 @@ class H245SessionImpl implements H245Session {
   /** 'answering' means that the peer sent the first PDU and `start` has not been called yet. */
   #phase: 'new' | 'answering' | 'started' | 'ended' = 'new';
   /** 'again' means reopening after a pause. */
-  #opening: 'not-yet' | 'wanted' | 'told' | 'again' = 'not-yet';
+  #opening: 'not-yet' | 'wanted' | 'reported' | 'again' = 'not-yet';
   #label = NO_LABEL;
   #roundTripNumber = 0;
   #malformedCount = 0;
@@ -212,7 +212,7 @@ class H245SessionImpl implements H245Session {
     // After Fast Connect, H.245 may never start.
     if (missing.some(({ failure }) => failure === null) && !(hasSome && this.#phase === 'new')) return;
     const isFirst = this.#opening === 'wanted';
-    this.#opening = 'told';
+    this.#opening = 'reported';
     const rejection = hasSome ? undefined : missing[0]?.failure?.refusal;
     if (rejection !== undefined) {
       const detail = missing.map(({ failure }) => failure?.detail).join('; ');
@@ -273,7 +273,7 @@ class H245SessionImpl implements H245Session {
     for (const sender of this.#senders) sender.onCapabilities(peer, isFirst);
     if (peer === null) this.#presentation?.release();
     if (outcome !== 'resumed') return;
-    if (this.#opening === 'told') this.#opening = 'again';
+    if (this.#opening === 'reported') this.#opening = 'again';
     // After a pause the peer may be a different endpoint, so both procedures start over.
     this.#exchange.send();
     this.#masterSlave.begin();

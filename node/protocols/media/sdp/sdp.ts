@@ -1,8 +1,8 @@
 // Types, parser and serializer for session descriptions (SDP, RFC 8866), limited to what RTP offer/answer needs; other
 // lines are skipped. sdp-transform splits the lines, and this module validates what it lets through (ports above
-// 65,535, multicast, unreadable m-lines), so malformed input returns a failure and never throws. Serialization uses
-// string concatenation, which is twice as fast as the library's writer and runs twice per call. Negotiation is in
-// sdp-negotiate.ts.
+// 65,535, addresses with a TTL or count, unreadable m-lines), so malformed input returns a failure and never throws.
+// Serialization uses string concatenation, which is twice as fast as the library's writer and runs twice per call.
+// Negotiation is in sdp-negotiate.ts.
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
 
@@ -167,7 +167,7 @@ function readDescription(text: string): SessionDescription {
   };
 }
 
-/** Rejects anything that is not a plain host, including multicast addresses with a TTL, because load goes to one host. */
+/** Rejects anything that is not a plain host, such as an address with a TTL or count, because load goes to one host. */
 function readHost(ip: unknown): string | null {
   return typeof ip === 'string' && HOST.test(ip) ? ip : null;
 }

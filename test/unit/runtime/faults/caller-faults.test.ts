@@ -62,7 +62,7 @@ it('affects a fraction of the endpoints, including new ones, and expires without
   for (const shard of worker.shards) worker.load(shard);
   const atMs = worker.nowMs() + 2000;
   const what = impairmentOf({ loss: 0.5 });
-  worker.send({ type: 'trouble', trouble: { id: 'a', groups: ['callers'], share: 0.3, what, seed: 1, atMs, untilMs: atMs + 4000 } });
+  worker.send({ type: 'client-fault', trouble: { id: 'a', groups: ['callers'], share: 0.3, what, seed: 1, atMs, untilMs: atMs + 4000 } });
   const impairedAfter = (ms: number): Promise<number> => worker.advance(ms).then(() => miles.filter(({ up }) => up !== null).length);
   expect(await impairedAfter(1900)).toBe(0);
   expect(Math.abs((await impairedAfter(4000)) - 30)).toBeLessThanOrEqual(2);

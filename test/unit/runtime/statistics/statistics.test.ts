@@ -232,7 +232,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     const { statistics, runFolder, judged, onFault } = startStatistics(entryPaths().statistics);
     statistics.add(mergeWindows(raw, MERGE_ALL));
     statistics.evaluateRun(end);
-    expect(await judged).toMatchObject({ type: 'judged', exit: statistics.report()?.summary.verdict.exit });
+    expect(await judged).toMatchObject({ type: 'evaluated', exit: statistics.report()?.summary.verdict.exit });
     const { summary } = statistics.report()!;
     expect(summary.integrity.windows).toBe(raw.length);
     expect(await statistics.hasWindowsOf(summary)).toBe(true);
@@ -297,7 +297,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     writeFileSync(path, program);
     const { statistics, judged, onFault } = startStatistics(path, runFolder);
     statistics.evaluateRun(end);
-    expect(await judged).toMatchObject({ type: 'judged', exit: 'internalFault' });
+    expect(await judged).toMatchObject({ type: 'evaluated', exit: 'internalFault' });
     expect(onFault.mock.calls).toMatchObject([[{ message: expect.stringContaining('the statistics thread') }]]);
     expect(await statistics.timeline()).toBeNull();
     expect(existsSync(join(runFolder.path, RUN_FILES.summary))).toBe(false);

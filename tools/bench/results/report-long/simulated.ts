@@ -91,7 +91,7 @@ function runSimulation(spec: SimSpec): { world: SimWorld; judge: SimNode; state:
     sabotage: {
       // Only observes the effects.
       effects(effects, _event, judge, world) {
-        const end = effects.start.find((start) => start.what === 'judge');
+        const end = effects.start.find((start) => start.what === 'evaluate');
         if (end !== undefined) evaluated = { world, judge, state: judge.state!, end };
         return effects;
       },

@@ -73,7 +73,7 @@ function diagnostic(state: EditorState, { message, hint, line, column }: Problem
 
 export function createEditor(container: HTMLElement, schema: CompletionSchema, onChange: (text: string) => void): Editor {
   const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
-  const tabKeys = [
+  const indentKeys = [
     { key: 'Mod-]', run: indentMore },
     { key: 'Mod-[', run: indentLess },
   ];
@@ -94,7 +94,7 @@ export function createEditor(container: HTMLElement, schema: CompletionSchema, o
         yaml(),
         syntaxHighlighting(colors),
         autocompletion({ override: [completion(schema)], icons: false }),
-        keymap.of([...completionKeymap, ...tabKeys, ...defaultKeymap, ...historyKeymap]),
+        keymap.of([...completionKeymap, ...indentKeys, ...defaultKeymap, ...historyKeymap]),
         EditorState.tabSize.of(2),
         EditorView.contentAttributes.of({
           'aria-label': 'Scenario, YAML',
