@@ -147,7 +147,7 @@ it('requests unlimited CPU credits only for burstable instance types', async () 
 it('reports Client.InternalError as a permission problem of the account', async () => {
   lab.account.launchFailureReason = 'Client.InternalError';
   const { errors } = await lab.cloud.launch(request, never);
-  expect(errors).toContainEqual(expect.objectContaining({ cause: 'permission', hint: expect.stringContaining('encrypted') }));
+  expect(errors).toContainEqual(expect.objectContaining({ cause: 'permission', hint: expect.stringContaining('KMS key that encrypts a volume') }));
 });
 
 const title = hasAwsSdk ? 'distinguishes accounts' : 'distinguishes accounts: SKIPPED, @aws-sdk/client-ec2 is not installed';

@@ -216,7 +216,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
         restart: 1,
         ssrc: 1,
         rtcp: 1,
-        describeUnknownSender: 1,
+        stranger: 1,
       }),
     );
     await until('everything is counted', () => {

@@ -178,7 +178,7 @@ describe('hostile', () => {
       rtpSocket.socket.send(bytes.subarray(0, 11), mediaPort, '127.0.0.1');
     }
     await until('the media is counted', () => Object.values(target.stats().sip.rtp.rejected).reduce((sum, count) => sum + count, 0) === 6);
-    expect(target.stats().sip.rtp.rejected).toMatchObject({ describeUnknownSender: 3 });
+    expect(target.stats().sip.rtp.rejected).toMatchObject({ stranger: 3 });
     expect(target.stats().sip.malformed.garbage).toBeGreaterThan(0);
     expect(Object.keys(target.stats().sip.malformed).length).toBeLessThan(30);
     caller.request('OPTIONS', { uri, callId: 'alive' });
