@@ -73,7 +73,7 @@ describe('run', () => {
 
   it.each([
     ['an unknown flag', ['run', 'whole.yaml', '--nodse', '2'], '--nodes'],
-    ['a missing scenario', ['run', 'nowhere.yaml'], 'file not found'],
+    ['a missing scenario', ['run', 'nowhere.yaml'], 'the file nowhere.yaml does not exist'],
     ['an undeclared variable', ['run', 'whole.yaml', '-e', 'nobody=1'], 'nobody'],
     ['a target that does not resolve', ['run', 'lost.yaml'], 'nowhere.invalid'],
     ['a truncated ticket', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],

@@ -54,7 +54,7 @@ it.each(['http', 'whep'])('reports an unreachable %s service before the load sta
 it.concurrent.each<[string[], string]>([
   [['mine.yaml'], 'quilt-swarm run mine.yaml'],
   [['run', 'mne.yaml'], 'did you mean mine.yaml?'],
-  [['run', '\u201cmine.yaml\u201d'], 'mine.yaml is there'],
+  [['run', '\u201cmine.yaml\u201d'], 'the quotes became part of the file name: use mine.yaml'],
   [['run', 'htp://127.0.0.1/'], 'an address begins with http'],
   [['http://127.0.0.1/ --users 5'], 'Put only the URL in quotes'],
   [['run', 'mine.yaml', '--vus', '5'], 'Did you mean --users?'],
