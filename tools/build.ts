@@ -193,7 +193,7 @@ copyAddons();
 copyOnDemandPackages();
 copySolver();
 // Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle/server.ts).
-cpSync(join(rootPath, 'bootstrap', 'spread.py'), join(distPath, 'spread.py'));
+cpSync(join(rootPath, 'bootstrap', 'bundle', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {
   const { buildPage } = await import('./build-page.ts');
   await buildPage(join(distPath, 'console'));

@@ -76,7 +76,7 @@ interface ServerState {
 }
 
 /** spread.py is next to this module in the sources. tools/build.ts copies it next to the program in dist/. */
-const readSpreadScript = (): Buffer => readFileSync(new URL('../spread.py', import.meta.url));
+const readSpreadScript = (): Buffer => readFileSync(new URL('./spread.py', import.meta.url));
 
 const pathsOf = (bundle: ProgramBundle, token: string, blocksSha256: string): BundlePaths => ({
   path: `/${token}/${bundleName(bundle)}`,

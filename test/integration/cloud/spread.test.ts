@@ -19,7 +19,7 @@ import { lowerTestPriority } from '../../support/test-priority.ts';
 import { until } from '../../support/until.ts';
 
 const python = needs('python3');
-const script = resolve(import.meta.dirname, '../../../bootstrap/spread.py');
+const script = resolve(import.meta.dirname, '../../../bootstrap/bundle/spread.py');
 const TOKEN = 'a1b2c3d4e5f6a7b8';
 const BLOCKS = 12;
 const bytes = randomBytes(BLOCKS * 1024 * 1024 - 1000);

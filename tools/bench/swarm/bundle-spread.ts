@@ -27,7 +27,7 @@ const BYTES_PER_S = 10_000_000;
 /** Bytes that the link forwards per turn. Connections take turns. */
 const TURN_BYTES = 16 * 1024;
 const TOKEN = 'benchbenchbenchbench';
-const SCRIPT = fileURLToPath(new URL('../../../bootstrap/spread.py', import.meta.url));
+const SCRIPT = fileURLToPath(new URL('../../../bootstrap/bundle/spread.py', import.meta.url));
 
 interface LimitedLink {
   readonly port: number;
