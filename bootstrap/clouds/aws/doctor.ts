@@ -49,7 +49,7 @@ export async function checkRegion(call: CallEc2, region: string, subnetIds: read
     { name: 'credentials', isOk: true, detail: 'accepted by EC2' },
     ...[permissions, network, addresses],
     {
-      name: 'vCPU quota',
+      name: 'quota of processors', // released wording
       isOk: true,
       detail:
         'not reported by EC2; a launch that exceeds it tries the next type or market. See "Running On-Demand Standard instances" in the Service Quotas console',
@@ -125,7 +125,7 @@ async function checkNetwork(call: CallEc2, region: string, own: FoundNetwork): P
 }
 
 async function checkAddresses(call: CallEc2): Promise<CloudFinding> {
-  const name = 'address quota';
+  const name = 'quota of addresses'; // released wording
   const room = await elasticIpQuota(call);
   if (!room.ok) return { name, isOk: false, detail: room.error.message, remedy: room.error.hint ?? '' };
   return { name, isOk: true, detail: `${room.value.free} of ${room.value.max} Elastic IP addresses are available` };

@@ -173,7 +173,7 @@ export async function checkRegion(context: GceContext, region: string): Promise<
     whole.ok
       ? quotaFinding(PROJECT_QUOTA, whole.value.quotas ?? [])
       : { name: `quota ${PROJECT_QUOTA}`, isOk: true, detail: `not readable: ${whole.error.message}` },
-    { name: 'launch permissions', isOk: true, detail: 'not checked, because GCE has no dry run; read access works' },
+    { name: 'rights to launch', isOk: true, detail: 'not checked, because GCE has no dry run; read access works' }, // released wording
   ];
 }
 

@@ -31,7 +31,7 @@ export async function checkOpenStackRegion(context: OpenStackContext): Promise<r
     ...(limits.ok
       ? [...quotasOf(limits.value), ...(addresses === null ? [] : [addresses])].map(quotaFinding)
       : [failed('quotas', limits.error)]),
-    { name: 'launch permissions', isOk: true, detail: 'not checked, because OpenStack has no dry run; read access works' },
+    { name: 'rights to launch', isOk: true, detail: 'not checked, because OpenStack has no dry run; read access works' }, // released wording
   ];
 }
 

@@ -84,7 +84,7 @@ export function portsLine(host: string, mesh: number, bundle: number, { meshPort
 
 /** Reports for `doctor` which ports a launch would use. It cannot detect a firewall between this computer and the instances. */
 export async function portsFinding(): Promise<CloudFinding> {
-  const name = 'local ports';
+  const name = 'ports of this computer'; // released wording
   const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.flatMap(({ family, address }) => (family === 'IPv4' ? address : [])),
   );

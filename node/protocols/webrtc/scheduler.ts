@@ -75,6 +75,6 @@ export class PeerScheduler {
     const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
     const hasSkipped = this.#hasSkipped;
     this.#hasSkipped = false;
-    return hasSkipped ? `media skipped: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
+    return hasSkipped ? `media left out: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null; // released wording
   }
 }

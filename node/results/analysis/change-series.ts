@@ -63,7 +63,8 @@ export const watchedMetrics = ({ categories }: ChangeDetectionInput): WatchedMet
     });
 
 export const isThroughput = (metric: string): boolean => RESPONSES.test(metric) || RECEIVED.test(metric);
-export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' responses')}/s`;
+/** The name identifies a series in `trend --json` and in the analysis, so it cannot change. */
+export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' answers')}/s`; // released wording
 export const plannedOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
 
 const sumColumns = (columns: readonly (readonly number[])[]): number[] =>

@@ -365,7 +365,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     it('counts the available addresses', async () => {
       await launch({ count: 2, address: 'reserved' });
       expect(await lab.cloud.check(LAB_REGION)).toContainEqual(
-        expect.objectContaining({ name: 'address quota', detail: '3 of 5 Elastic IP addresses are available' }),
+        expect.objectContaining({ name: 'quota of addresses', detail: '3 of 5 Elastic IP addresses are available' }),
+        expect.objectContaining({ name: 'quota of processors' }), // released wording
       );
     });
   });

@@ -34,7 +34,9 @@ it('concurrent launches get different port pairs', async () => {
   expect(pairs).toHaveLength(2);
   for (const { mesh, bundle } of pairs) expect([bundle - mesh, (mesh - MESH_PORT) % 2]).toEqual([BUNDLE_PORT - MESH_PORT, 0]);
   expect(new Set(pairs.map(({ bundle }) => bundle)).size).toBe(2);
-  expect(await portsFinding()).toMatchObject({ isOk: true, detail: expect.stringMatching(/TCP 40\d\d and 40\d\d/) });
+  const finding = await portsFinding();
+  expect(finding).toMatchObject({ isOk: true, detail: expect.stringMatching(/TCP 40\d\d and 40\d\d/) });
+  expect(finding.name).toBe('ports of this computer'); // released wording
 });
 
 it('explicitly requested ports have no fallback', async () => {

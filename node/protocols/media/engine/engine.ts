@@ -355,7 +355,7 @@ class Engine implements MediaEngine, PacketSink {
     const { health, network } = this.#init;
     for (const counts of this.#counts) counts.flush();
     if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
-    if (this.#skipped > 0) health.taint('media skipped: it was more than 200 ms late');
+    if (this.#skipped > 0) health.taint('media left out: it was more than 200 ms late'); // released wording
     this.#skipped = 0;
     const taint = this.#shared.line.takeTaint();
     if (taint !== null) health.taint(taint);

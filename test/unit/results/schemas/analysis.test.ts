@@ -176,6 +176,8 @@ it.each([
   ['s.yaml -e meetings=2 -e pin=12 -e room=4711 -e users=me:pw', 's.yaml -e meetings=2 -e pin=... -e room=... -e users=...'],
   ['https://me:secret@shop.example/secret?key=secret --users 3', 'https://shop.example/... --users 3'],
   ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
+  ['a.yaml --spot-percent 30 --max-run-time 5m', 'a.yaml --spot-percent 30 --max-run-time 5m'],
+  ['a.yaml --spot-share 30 --max-wall 5m', 'a.yaml --spot-share 30 --max-wall 5m'],
 ])('shows how to rerun %s without its secrets', (given, shown) => {
   const words = given.split(' ');
   writeStartRecord(folder, 'run', words[0]!, words, { nodes: 2 });
