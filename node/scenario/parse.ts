@@ -93,7 +93,7 @@ function checkTopLevel({ tree, findings }: ParseState): void {
       path: [key],
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is not a known key here',
+      message: 'is an unknown key',
       hint: hintForKey(key, known),
     });
   }

@@ -117,7 +117,7 @@ async function outputOf(...args: string[]): Promise<string> {
 it.concurrent.each<[string, string[], string]>([
   ['plan', [`good${EVIL}.yaml`], 'callers'],
   ['validate', [`good${EVIL}.yaml`], 'valid'],
-  ['validate', [`bad${EVIL}.yaml`], 'is not a known key here'],
+  ['validate', [`bad${EVIL}.yaml`], 'is an unknown key'],
   ['run', [`none${EVIL}.yaml`], 'none'],
   ['compare', ['summary.json', 'summary.json', '--max-worse', '10%'], 'REQUESTS'],
   ['compare', [`none${EVIL}`, 'summary.json'], 'does not exist'],

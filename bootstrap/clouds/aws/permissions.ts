@@ -90,31 +90,36 @@ const arnsOf = (kinds: readonly string[]): readonly string[] => kinds.map((kind)
 function policyStatements(): readonly Statement[] {
   const hasRunTag = (where: 'RequestTag' | 'ResourceTag') => ({ Null: { [`aws:${where}/${TAG_KEYS.run}`]: 'false' } });
   return [
-    { Sid: 'Any', Effect: 'Allow', Action: actionsOf('any'), Resource: '*' },
-    { Sid: 'Image', Effect: 'Allow', Action: actionsOf('public-parameters'), Resource: 'arn:*:ssm:*::parameter/aws/service/*' },
+    { Sid: 'AnyResource', Effect: 'Allow', Action: actionsOf('any'), Resource: '*' },
     {
-      Sid: 'Make',
+      Sid: 'ReadImageParameters',
+      Effect: 'Allow',
+      Action: actionsOf('public-parameters'),
+      Resource: 'arn:*:ssm:*::parameter/aws/service/*',
+    },
+    {
+      Sid: 'LaunchTagged',
       Effect: 'Allow',
       Action: actionsOf('tag-on-create'),
       Resource: arnsOf(CREATED_RESOURCES),
       Condition: hasRunTag('RequestTag'),
     },
-    { Sid: 'MakeWith', Effect: 'Allow', Action: actionsOf('tag-on-create'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
+    { Sid: 'LaunchResources', Effect: 'Allow', Action: actionsOf('tag-on-create'), Resource: arnsOf(USED_RESOURCES).map(publicImages) },
     {
-      Sid: 'Mark',
+      Sid: 'TagOnCreate',
       Effect: 'Allow',
       Action: actionsOf('during-create'),
       Resource: '*',
       Condition: { StringEquals: { 'ec2:CreateAction': CREATE_ACTIONS } },
     },
     {
-      Sid: 'RoleOfMachines',
+      Sid: 'PassInstanceRole',
       Effect: 'Allow',
       Action: actionsOf('own-roles'),
       Resource: 'arn:*:iam::*:role/quilt-*',
       Condition: { StringEquals: { 'iam:PassedToService': ['ec2.amazonaws.com', 'ec2.amazonaws.com.cn'] } },
     },
-    { Sid: 'Marked', Effect: 'Allow', Action: actionsOf('tagged'), Resource: '*', Condition: hasRunTag('ResourceTag') },
+    { Sid: 'ManageTagged', Effect: 'Allow', Action: actionsOf('tagged'), Resource: '*', Condition: hasRunTag('ResourceTag') },
   ];
 }
 

@@ -78,7 +78,9 @@ export function watchJoining({ seedState }: ComposedNode, swarmId: string): { re
     reportLeft({ exit, message }) {
       cancel();
       const problem = isJoined ? null : seedState().problem;
-      err(`left: ${problem === null ? message : `no seed of the swarm was ever reached: ${problem.message}`} (${describeExit(exit)})`);
+      err(
+        `left the swarm: ${problem === null ? message : `no seed of the swarm was ever reached: ${problem.message}`} (${describeExit(exit)})`,
+      );
     },
   };
 }

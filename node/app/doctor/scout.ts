@@ -31,7 +31,7 @@ const METERS: readonly (readonly [name: string, start: string, without: string])
   ['file systems', 'host_disk_used', 'no local, writable file system'],
   ['interfaces', 'host_net_in', 'no interface has had traffic yet'],
   ['sockets', 'host_sockets', '/proc/net/sockstat cannot be read'],
-  ['container', 'host_cgroup', 'no cgroup of this process has a limit'],
+  ['container', 'host_cgroup', 'no container limits to monitor'],
 ];
 
 async function examineMeters(file: ScoutFile) {
@@ -80,10 +80,11 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   for (const error of errors) row('missing', error, '');
   print();
   for (const { type, summary, isAllowed, lacks } of faults) {
-    if (isAllowed === false) row('denied', type, 'not in allow.faults');
-    else row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
+    if (isAllowed !== false) row(lacks === null ? 'ok' : 'cannot', type, lacks ?? summary);
   }
+  const denied = faults.filter(({ isAllowed }) => isAllowed === false).map(({ type }) => type);
+  if (denied.length > 0) print(`not in allow.faults: ${denied.join(', ')}`);
   print();
   if (broken.length > 0) print(`${path} allows faults that this host cannot apply: ${broken.join(', ')}`);
-  else print(`ready for a scout, with ${seriesCount} series${errors.length === 0 ? '' : ', except for those missing above'}`);
+  else print(`ready for a scout, with ${seriesCount} metric series${errors.length === 0 ? '' : ', except for those missing above'}`);
 }

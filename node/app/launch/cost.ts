@@ -167,11 +167,11 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
   const rows = [...byKind].map(([kind, alike]) => {
     const sum = (field: 'count' | `${'machines' | 'disks' | 'addresses' | 'egress'}Usd`): number =>
       alike.reduce((total, line) => total + line[field], 0);
-    const parts = `instances ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, addresses ${partUsd(sum('addressesUsd'))}`;
+    const parts = `instances ${partUsd(sum('machinesUsd'))}, disks ${partUsd(sum('disksUsd'))}, public IPs ${partUsd(sum('addressesUsd'))}`;
     return `  ${sum('count')} x ${kind}: ${parts}, traffic ${partUsd(sum('egressUsd'))}`;
   });
-  const time = `for ${formatDuration(runMs)} per instance, including waits`;
-  const rate = `${formatUsd(usdPerHour)} per hour`;
+  const time = `in total (each instance runs for ${formatDuration(runMs)})`;
+  const rate = `${formatUsd(usdPerHour)} per hour plus traffic`;
   const total =
     expectedUsd === null || worstUsd === null
       ? [
@@ -181,10 +181,10 @@ export function costLines({ estimate, runMs, lifeMs, committeeExtraMs, usdPerHou
         ]
       : [
           `cost        about ${formatUsd(expectedUsd)} ${time}; at worst ${formatUsd(worstUsd)}`,
-          `  at worst: the run never starts or teardown fails, and the kill timers fire after ${formatDuration(lifeMs)}, at ${rate}`,
+          `  at worst: the run never starts or teardown fails, and the shutdown timers fire after ${formatDuration(lifeMs)}, at ${rate}`,
         ];
-  const wait = `the committee starts first, and waits up to ${formatDuration(DEFAULT_TIMING.observerWaitMs)} for this machine after the run`;
-  const committee = committeeExtraMs === 0 ? [] : [`  ${wait}: the worst case includes ${formatDuration(committeeExtraMs)} more for it`];
+  const longer = `  the committee's instances can run ${formatDuration(committeeExtraMs)} longer, which the worst case includes`;
+  const committee = committeeExtraMs === 0 ? [] : [longer];
   return [
     ...total,
     ...committee,

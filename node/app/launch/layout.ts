@@ -161,7 +161,7 @@ function diskLine(requests: readonly InstanceRequest[]): string[] {
     .filter(([dataGB]) => dataGB > 0)
     .sort(([one], [other]) => other - one);
   const sizes = sized.map(([dataGB, some]) => `${dataGB} GB on ${plural(instanceCountOf(some), 'instance')}`);
-  return sizes.length === 0 ? [] : [`disks       room for the run's data: ${sizes.join(', ')}`];
+  return sizes.length === 0 ? [] : [`disks       space for results: ${sizes.join(', ')}`];
 }
 
 /** Returns the instance types whose core count is unknown before they boot. */

@@ -126,10 +126,10 @@ export function connectionsPlanLines({ connections, openFilesMax, workers, ports
   const each =
     openFilesMax === Number.POSITIVE_INFINITY
       ? ''
-      : `, ${formatCount(connectionsPerWorker(openFilesMax))} each (ulimit -n ${openFilesMax})`;
+      : `; the limit is ${formatCount(connectionsPerWorker(openFilesMax))} per worker (ulimit -n ${openFilesMax})`;
   const enough = workers <= WORKERS_MAX ? '' : ': NOT ENOUGH, raise ulimit -n or use more nodes';
   const byWorkers = `${formatCount(Math.min(workers, WORKERS_MAX))} ${workers === 1 ? 'worker' : 'workers'} per node${each}`;
-  const lines = [`connections ${formatCount(connections)} held at the peak, by ${byWorkers}${enough}`];
+  const lines = [`connections ${formatCount(connections)} in total at the peak, on ${byWorkers}${enough}`];
   for (const { target, needed, there, addresses, isSpread } of ports) {
     const from = addresses === 1 ? 'one address' : `${addresses} addresses`;
     const hint = isSpread ? 'add addresses to the interface' : 'widen net.ipv4.ip_local_port_range';

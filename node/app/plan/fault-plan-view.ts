@@ -49,8 +49,11 @@ function faultLines(row: FaultPlanRow): string[] {
 
 function scoutLines({ faults, scoutsExpected }: FaultPlan): string[] {
   const ofScouts = faults.filter(({ actor }) => actor === 'scout');
-  const awaited = [...(scoutsExpected > 0 ? [`${scoutsExpected}`] : []), ...(ofScouts.length > 0 ? ['those that the faults need'] : [])];
-  const lines = awaited.length === 0 ? [] : [`the load waits for ${awaited.join(', and for ')}`];
+  const awaited = [
+    ...(scoutsExpected > 0 ? [`${scoutsExpected} ${scoutsExpected === 1 ? 'has' : 'have'} joined`] : []),
+    ...(ofScouts.length > 0 ? ['every fault has a matching scout'] : []),
+  ];
+  const lines = awaited.length === 0 ? [] : [`the load starts when ${awaited.join(' and ')}`];
   if (ofScouts.some(({ reach }) => (reach?.ports ?? reach?.peers) !== undefined))
     lines.push("the scouts' own connections to the swarm stay open");
   if (ofScouts.some(({ hosts }) => hosts.length === 0)) lines.push('to see what a host allows, add --scout with its scout.yaml');

@@ -100,8 +100,7 @@ function nodeTable({ nodes, plan, unplaceable }: PlanView): string[] {
     `${formatCores(node.millicores)} of ${formatCores(node.capacityMillicores)}`,
   ]);
   const lines = table(['node', 'shards', 'peak', 'cores'], rows);
-  if (shown.length < nodes.length)
-    lines.splice(1 + NODE_ROWS_EACH_END, 0, `(${nodes.length - shown.length} more nodes lie between these; --json lists all)`);
+  if (shown.length < nodes.length) lines.splice(1 + NODE_ROWS_EACH_END, 0, `(${nodes.length - shown.length} more nodes; --json lists all)`);
   const idle = nodes.filter(({ endpointsMax }) => endpointsMax === 0).length;
   const idleText = `${idle} of ${nodes.length} nodes get no load: use fewer nodes, or check constraints and shards.endpoints`;
   const enough = unplaceable.length === 0 ? '' : ': NOT ENOUGH, the run would end with exit 113';

@@ -185,7 +185,7 @@ export async function rebuildReport(folder: string, options: AggregateRunOptions
     return fail({
       code: 'QUILT_NO_WINDOWS',
       message: `${folder} does not contain the metrics of a run`,
-      hint: `specify a run folder, which contains ${RUN_FILES.windows}`,
+      hint: `specify a run folder, which contains ${RUN_FILES.windows}; for a seed, it is report/ in the data folder`,
     });
   }
   const aggregated = await aggregateRun(folder, terms, options, copies);

@@ -62,7 +62,7 @@ export interface DriveRunOptions {
   readonly prepared: PreparedRun | null;
   /** Folder that holds the operator's key. */
   readonly folder: string;
-  readonly flags: RunFlags & { readonly maxCost?: number };
+  readonly flags: RunFlags & { readonly maxCost?: number; readonly maxWorse?: unknown; readonly budget?: unknown };
   /** Set if instances are already tagged with the run ID. */
   readonly runId?: string;
   /** Null if this process did not start the other nodes. Standard output is then reserved for the ticket. */
@@ -127,9 +127,10 @@ export async function driveRun(
   const { exit, message } = ended;
   const printResult = async (): Promise<void> => {
     await closeConsole();
-    if (prepared === null) return err(`left: ${message} (${describeExit(exit)})`);
+    if (prepared === null) return err(`left the swarm: ${message} (${describeExit(exit)})`);
     const summary = ended.summary ?? node.report()?.summary ?? (await rebuildSummary(folder));
-    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode });
+    const isExitPending = flags.maxWorse !== undefined || flags.budget !== undefined;
+    showSummary(summary, message, { json: flags.json === true, color, mode: flags.summaryMode, isExitPending });
     if (summary !== null) writeOut(summary, flags);
   };
   // Start terminating billed instances first, and print the result without waiting for that.

@@ -40,7 +40,7 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
       path: [...path, key],
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is not a known key here',
+      message: 'is an unknown key',
       ...adviceForKey(
         key,
         // Another member of a union may accept the key, but suggesting it would not help.

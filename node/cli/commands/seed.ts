@@ -27,6 +27,7 @@ import { openNodeConsole } from '../../console/node-console.ts';
 import { shardForNodes } from '../../plan/shard-for-nodes.ts';
 import { makeFolder } from '../../runtime/make-folder.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
+import { plural } from '../../stats/units.ts';
 
 interface Flags extends RunFlags, GateFlags, SwarmFlags {
   readonly expectNodes: number;
@@ -97,7 +98,8 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   out(seed.value.ticket);
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
-  err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes${atLeast}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
+  const awaited = `${plural(flags.expectNodes, 'node')}${atLeast}`;
+  err(`swarm ${swarm.swarmId}: waiting for ${awaited}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
   const exit = await driveRun({ seed: seed.value, prepared: planned, folder, flags, managed: null }, openNodeConsole);
   finish(await gate.value(exit, runFolder));
 }

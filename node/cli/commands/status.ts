@@ -36,7 +36,8 @@ const EVENTS_SHOWN = 8;
 
 function statusLines(status: StatusView, style: Style): string[] {
   const lines = renderDashboard(status.board, { columns: columns(), rows: ROWS_MAX }, style);
-  lines.push(style.dim(` run ${sanitizeLine(status.runId ?? '-')}, ${status.shardsOwned} of ${status.shards} shards owned`));
+  const run = status.runId === null ? '' : `run ${sanitizeLine(status.runId)}, `;
+  lines.push(style.dim(` ${run}${status.shardsOwned} of ${status.shards} shards owned`));
   lines.push(...statusNodeLines(status, columns(), style));
   const startMs = status.sinceT0Ms === null ? null : status.sinceT0Ms;
   for (const { text, level } of status.notes.slice(-EVENTS_SHOWN)) {

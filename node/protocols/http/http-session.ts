@@ -38,6 +38,8 @@ export type RequestOutcome = 'ok' | 'failed' | 'no-answer' | 'left';
 
 /** Initial backoff after a 429 or 503 without Retry-After. It doubles with each retry. */
 const RETRY_MS_FIRST = 1000;
+/** Only a session's first POST responses are checked for a login cookie, because parsing headers costs CPU time. */
+const COOKIE_CHECKS_MAX = 4;
 const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 /** Minimum time before a pending request counts as overdue, however fast the others were. */
 const OVERDUE_MS_MIN = 5000;
@@ -49,6 +51,8 @@ export class HttpSession implements RequestObserver {
   readonly #transport: HttpTransport;
   readonly #context: HttpSessionContext;
   readonly #cookies: CookieJar | null;
+  #hasDroppedCookie = false;
+  #cookieChecksLeft = COOKIE_CHECKS_MAX;
   readonly #client: HttpClient;
   /** The request in progress. */
   #call: CompiledRequest | null = null;
@@ -182,6 +186,13 @@ export class HttpSession implements RequestObserver {
       const example = `${call.name}: still redirected after ${response.redirects} redirects, at ${response.request.path}`;
       this.#context.fail('redirect-limit', example);
     } else if (!this.#isExpected) this.#reportFailure(call, response);
+    else if (this.#cookies === null && ended === 'answered') this.#noteDroppedCookie(response);
+  }
+
+  #noteDroppedCookie(response: HttpResponse): void {
+    if (response.request.method !== 'POST' || this.#cookieChecksLeft === 0) return;
+    this.#cookieChecksLeft--;
+    this.#hasDroppedCookie ||= response.headers['set-cookie'] !== undefined;
   }
 
   /** Returns when to retry the request, either with Digest credentials or after a 429 or 503. Returns null if it is not retried. */
@@ -223,8 +234,8 @@ export class HttpSession implements RequestObserver {
 
   /** Hints at the most common cause of a 401 or 403 after a form login. */
   #hint({ status, request }: HttpResponse): string {
-    const isUnknown = (status === 401 || status === 403) && this.#cookies === null && !request.headers.includes('authorization');
-    return isUnknown ? ' (cookies are not kept: `cookies: true`)' : '';
+    const isUnknown = (status === 401 || status === 403) && this.#hasDroppedCookie && !request.headers.includes('authorization');
+    return isUnknown ? ' (cookie not kept: add `cookies: true`)' : '';
   }
 
   #reportDisallowedTarget({ name }: CompiledRequest, { request, redirects }: HttpResponse): void {

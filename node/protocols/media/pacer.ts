@@ -11,6 +11,8 @@ import { type PacketScript, scriptBitsPerSecond } from './packet-script.ts';
  * cause an unrealistic burst.
  */
 export const SKIP_MS = 200;
+/** The taint reason for skipped media. Windows store it and reports publish it, so it cannot change. */
+export const SKIPPED_MEDIA_TAINT = `media left out: it was more than ${SKIP_MS} ms late`; // released wording
 /** How far ahead the wheel is searched for the next due time. */
 const HORIZON_MS = 20;
 const NONE = -1;

@@ -3,7 +3,7 @@
 
 import { LATENESS_P95_MS_MAX } from '../media/engine/engine.ts';
 import { IndexedTimerWheel } from '../media/engine/wheel.ts';
-import { SKIP_MS } from '../media/pacer.ts';
+import { SKIP_MS, SKIPPED_MEDIA_TAINT } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
 
 /** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
@@ -75,6 +75,6 @@ export class PeerScheduler {
     const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
     const hasSkipped = this.#hasSkipped;
     this.#hasSkipped = false;
-    return hasSkipped ? `media left out: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null; // released wording
+    return hasSkipped ? SKIPPED_MEDIA_TAINT : isLate ? 'media sent late' : null;
   }
 }

@@ -29,7 +29,7 @@ export function confounderOf(subject: string, first: Side, second: Side, { low, 
   // The lateness must explain the lower confidence bound of the change, and half of the measured change.
   const neededMs = Math.max(low, -high, (slow.figure.value - fast.figure.value) / 2);
   if (fastMs === undefined || slowMs === undefined || slowMs - fastMs < neededMs) return null;
-  return `the load generator lagged more in the slower run (p99 ${formatMs(slowMs)} against ${formatMs(fastMs)} in an average second), which could explain it; run it on a less busy machine`;
+  return `the load generator lagged more in the slower run (p99 lag ${formatMs(slowMs)}, other run ${formatMs(fastMs)}), which could explain it; budgets still apply, so use a less busy machine`;
 }
 
 /** Returns one note for each confounder. */

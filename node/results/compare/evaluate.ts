@@ -202,7 +202,7 @@ export function budgetSentence({ exit, obstacles, results }: BudgetVerdict): str
   if (worst?.state === 'chance') return `over the budget, but within the noise: ${worst.what}, ${budgetChange(worst)}`;
   if (exit === 'pass' || worst === undefined) return 'no worse than the budget allows';
   if (worst.state === 'no-samples') return `no samples of ${worst.what} to evaluate`;
-  return `${over} of ${results.length} over the budget, worst is ${worst.what}: ${budgetChange(worst)}`;
+  return `${over} of ${results.length} budgets exceeded, worst is ${worst.what}: ${budgetChange(worst)}`;
 }
 
 const ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];

@@ -22,7 +22,7 @@ const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms)
 const partOfTotal = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
 
 function recoveryText({ impact, atMs }: InjectionSummary): string {
-  if (impact === null) return atMs === null ? 'not reached' : 'not applied';
+  if (impact === null) return atMs === null ? 'not injected' : 'not applied';
   if (impact.outcome === 'recovered') return impact.recoveryMs === 0 ? 'immediate' : seconds(impact.recoveryMs ?? 0);
   return { unfelt: 'no effect', unknown: 'unknown', 'not-recovered': 'never' }[impact.outcome];
 }

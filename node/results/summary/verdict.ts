@@ -174,7 +174,7 @@ const rejectedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] 
 function rejectedText({ group, type, livesStarted, livesFailed, errorSummary }: GroupVerdictFacts): string {
   // An HTTP endpoint counts as joined after its first successful request, and nothing disconnects it.
   const outcome = type === 'http' ? 'had no successful request' : 'failed to join or were disconnected';
-  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'endpoint')} ${outcome}: ${errorSummary}`;
+  return `group ${group}: ${formatCount(livesFailed)} of ${plural(livesStarted, 'user')} ${outcome}: ${errorSummary}`;
 }
 
 const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
@@ -191,7 +191,7 @@ const under = (fault: string | undefined): string => (fault === undefined ? '' :
 
 function stalledText(group: GroupVerdictFacts): string {
   const outage = lastOutage(group);
-  if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'endpoint')} stopped while waiting for a response)`;
+  if (outage === undefined) return `group ${group.group} (${plural(group.unanswered, 'user')} stopped while waiting for a response)`;
   return `group ${group.group} after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }
 

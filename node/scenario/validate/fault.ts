@@ -96,12 +96,7 @@ function typeOf(checking: ValidationContext, written: Mapping, path: KeyPath, ty
     const otherwise =
       type === null ? listOf(types) : `nest the options of ${type.type} under it; the keys allowed next to it are ${fields.join(', ')}`;
     const hint = FOREIGN_KEY_HINTS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
-    reportFaultError(
-      checking,
-      [...path, key],
-      type === null ? 'is neither a fault type nor a key of a fault' : 'is not a known key here',
-      hint,
-    );
+    reportFaultError(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is an unknown key', hint);
   }
   if (others.length === 0) return reportFaultError(checking, path, 'has no fault type', listOf(types));
   if (type === null || second === undefined) return type;

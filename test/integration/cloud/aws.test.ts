@@ -364,9 +364,10 @@ describe.each(clients)('EC2 through the %s client', (client) => {
 
     it('counts the available addresses', async () => {
       await launch({ count: 2, address: 'reserved' });
-      expect(await lab.cloud.check(LAB_REGION)).toContainEqual(
+      const findings = await lab.cloud.check(LAB_REGION);
+      expect(findings.map(({ name }) => name)).toContain('quota of processors'); // released wording
+      expect(findings).toContainEqual(
         expect.objectContaining({ name: 'quota of addresses', detail: '3 of 5 Elastic IP addresses are available' }),
-        expect.objectContaining({ name: 'quota of processors' }), // released wording
       );
     });
   });

@@ -48,7 +48,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
 
 /** Waits until a chart has points and a heat map is shown. */
 async function chartsAreDrawn(page: Page): Promise<void> {
-  const chart = page.locator('.chart', { hasText: 'Endpoints' }).first();
+  const chart = page.locator('.chart', { hasText: 'Virtual users' }).first();
   await chart.locator('summary').click();
   await expect.poll(() => chart.locator('tbody tr').count(), { timeout: PATIENCE_MS }).toBeGreaterThan(2);
   await page.locator('canvas.heat').first().waitFor();

@@ -39,7 +39,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     for (const title of ['Groups', 'Thresholds', 'Shards (36)', 'By location', 'Events', 'Nodes (12)'])
       expect(await page.getByRole('heading', { name: title, exact: true }).count(), title).toBe(1);
     await expect.poll(() => page.locator('.chart canvas').count()).toBeGreaterThanOrEqual(8);
-    const summary = page.locator('.chart', { hasText: 'Endpoints' }).first().locator('summary');
+    const summary = page.locator('.chart', { hasText: 'Virtual users' }).first().locator('summary');
     await summary.click();
     await expect.poll(() => page.locator('.chart table').first().locator('tbody tr').count()).toBeGreaterThan(5);
   });
@@ -235,7 +235,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       .first()
       .click();
     await page.locator('.report .chart canvas').first().waitFor();
-    const chart = page.locator('.chart', { hasText: 'Endpoints' }).first();
+    const chart = page.locator('.chart', { hasText: 'Virtual users' }).first();
     await chart.locator('summary').click();
     // The live run has lasted three minutes; the stored run lasted ten.
     await expect.poll(() => chart.locator('tbody').textContent()).toMatch(/9:\d\d/);

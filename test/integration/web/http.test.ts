@@ -25,6 +25,7 @@ function respond(request: IncomingMessage, response: ServerResponse, body: strin
   else if (pathname === '/hang') return;
   else if (pathname === '/reset') request.socket.resetAndDestroy();
   else if (pathname === '/garbage') request.socket.end('this is no HTTP\r\n\r\n');
+  else if (pathname === '/private') response.writeHead(401).end();
   else if (pathname === '/busy') response.writeHead(503).end('too busy');
   else response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify({ ok: true, path: request.url }));
 }
@@ -65,6 +66,15 @@ async function run(behavior: object, { endpoints = 1, forMs = '10s' } = {}): Pro
   await lab.runAll();
   return lab;
 }
+
+it.each([
+  ['/login', true],
+  ['/form', false],
+])('suggests keeping cookies for a 401 after POST %s: %s', async (url, isSuggested) => {
+  const worker = await run({ repeat: 1, requests: [{ method: 'POST', url }, { url: '/private' }] });
+  expect(worker.errors().map(({ cause }) => cause)).toEqual(['status-401']);
+  expect(JSON.stringify(worker.errors()).includes('add `cookies: true`')).toBe(isSuggested);
+});
 
 it('runs a journey: bodies, captures, checks, cookies, redirects', async () => {
   const worker = await run({

@@ -126,9 +126,9 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
               - group "http_req_duration; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of http_req_duration
             - figure
-              - heading "Endpoints" [level=3]
-              - group "Endpoints; arrow keys pan, plus and minus zoom, End follows the run"
-              - group: Table of Endpoints
+              - heading "Virtual users" [level=3]
+              - group "Virtual users; arrow keys pan, plus and minus zoom, End follows the run"
+              - group: Table of Virtual users
             - figure
               - heading "Arrivals and joins per second" [level=3]
               - group "Arrivals and joins per second; arrow keys pan, plus and minus zoom, End follows the run"

@@ -51,7 +51,9 @@ async function expectReport(): Promise<void> {
   expect(end).toContain(`The run is over: ${verdict.verdict}`);
   expect(await report.locator('.chip').first().textContent()).toBe(verdict.verdict);
   expect(await report.getByText(`exit code ${verdict.exitCode}`).count()).toBe(1);
-  expect(await report.locator('.figure', { hasText: 'Started' }).first().textContent()).toContain(`Started${load.total.started} `);
+  expect(await report.locator('.figure', { hasText: 'Users started' }).first().textContent()).toContain(
+    `Users started${load.total.started} `,
+  );
   for (const { selector } of told.thresholds) expect(await report.textContent()).toContain(selector);
   expect(await status()).toBe('run over');
   expect(await page.getByRole('contentinfo').textContent()).toMatch(/· (swarm|run) \w+ · run over ·/);

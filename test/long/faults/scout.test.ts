@@ -35,7 +35,7 @@ it('collects metrics for thresholds and the summary, and exits with the run', { 
 
 it('doctor lists the collected metrics and the allowed faults', { timeout: PATIENCE_MS }, async () => {
   const { code, out } = await kit.run('doctor', '--scout', 'scout.yaml');
-  expect(out()).toMatch(/^ok +processor.*^denied +pause/ms);
+  expect(out()).toMatch(/^ok +processor.*^not in allow\.faults: [^\n]*\bpause\b/ms);
   expect(code).toBe(0);
 });
 

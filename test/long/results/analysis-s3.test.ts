@@ -91,7 +91,7 @@ describe.skipIf(curl.isMissing).each(['seed', 'launch'])(
       const { code, out, text } = await (command === 'seed'
         ? seeded(flags)
         : quilt(`launch s.yaml --on local:eu:c1=1 --artifacts ${store} ${flags}`));
-      expect(text).toContain('first: baseline main');
+      expect(text).toContain('compared with baseline main');
       expect(text).not.toContain('no per-window data');
       expect(code).toBe(exitCodeOverBudget([JSON.stringify(first), out], text));
       second = JSON.parse(out.trim().split('\n').at(-1)!);

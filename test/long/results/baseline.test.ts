@@ -65,7 +65,7 @@ it('compares a run with the baseline next to its scenario', SLOW, async () => {
   const baseline = summaryIn(join(cwd, 'runs/latest'));
   delayMs = 300;
   const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
-  expect(text).toContain('first: baseline quick');
+  expect(text).toContain('compared with baseline quick');
   expect(text).not.toContain('based on counts only');
   expect(code).toBe(exitCodeOverBudget([baseline, summaryIn(join(cwd, 'runs/latest'))], text));
   await quilt('baseline save slow --force');

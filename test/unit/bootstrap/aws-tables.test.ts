@@ -247,7 +247,7 @@ describe('the least-privilege policy', () => {
   });
 
   it('names public images without an account', () => {
-    expect(Statement.find(({ Sid }) => Sid === 'MakeWith')?.Resource).toEqual([
+    expect(Statement.find(({ Sid }) => Sid === 'LaunchResources')?.Resource).toEqual([
       ...['arn:*:ec2:*::image/*', 'arn:*:ec2:*:*:network-interface/*', 'arn:*:ec2:*:*:security-group/*', 'arn:*:ec2:*:*:subnet/*'],
       ...['arn:*:ec2:*:*:spot-instances-request/*', 'arn:*:ec2:*::snapshot/*'],
       ...['arn:*:ec2:*:*:key-pair/*', 'arn:*:ec2:*:*:launch-template/*'],

@@ -161,6 +161,11 @@ describe('a login', () => {
     expect((await cloud.check('RegionOne')).filter(({ isOk }) => !isOk)).toEqual([]);
   });
 
+  it('lets doctor report its checks under their released names', async () => {
+    const names = (await cloud.check('RegionOne')).map(({ name }) => name);
+    expect(names).toEqual(expect.arrayContaining(['rights to launch', 'quota of floating addresses'])); // released wording
+  });
+
   it('that is rejected is reported as a credentials problem', async () => {
     fake.faults.push({ call: '/v3/auth/tokens', times: 1, response: novaError(403, 'error', 'The account is locked for user') });
     expect(await cloud.check('RegionOne')).toMatchObject([{ name: 'credentials', isOk: false, detail: expect.stringContaining('locked') }]);

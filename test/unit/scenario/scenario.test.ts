@@ -119,12 +119,7 @@ describe('a valid scenario', () => {
 
 describe('one mistake', () => {
   const rows: [string, string, string, string][] = [
-    [
-      'unknown key',
-      'name: base',
-      'name: base\nmeeting: 3',
-      'scenario.yaml:2:1  meeting  is not a known key here  (did you mean meetings?)',
-    ],
+    ['unknown key', 'name: base', 'name: base\nmeeting: 3', 'scenario.yaml:2:1  meeting  is an unknown key  (did you mean meetings?)'],
     [
       'a C-style comment',
       'name: base',
@@ -142,7 +137,7 @@ describe('one mistake', () => {
       "k6's setup",
       'name: base',
       'name: base\nsetup: {}',
-      'scenario.yaml:2:1  setup  is not a known key here  (the equivalent is meetings.provision for requests before the run, or behavior.before for each endpoint)',
+      'scenario.yaml:2:1  setup  is an unknown key  (the equivalent is meetings.provision for requests before the run, or behavior.before for each endpoint)',
     ],
     [
       'bare number for a duration',
@@ -166,7 +161,7 @@ describe('one mistake', () => {
       'misspelled stage key',
       'over: 10s',
       'ovr: 10s',
-      'scenario.yaml:14:25  groups.viewers.load.shape[0].ovr  is not a known key here  (did you mean over?)',
+      'scenario.yaml:14:25  groups.viewers.load.shape[0].ovr  is an unknown key  (did you mean over?)',
     ],
     [
       'two stages in one',
@@ -290,7 +285,7 @@ describe('one mistake', () => {
       'unknown behavior key',
       "{ url: '${targets.api}/x' }",
       "{ url: '${targets.api}/x', wiat: 3 }",
-      'scenario.yaml:16:42  groups.viewers.behavior.wiat  is not a known key here  (did you mean wait?)',
+      'scenario.yaml:16:42  groups.viewers.behavior.wiat  is an unknown key  (did you mean wait?)',
     ],
     [
       'missing behavior',
@@ -414,7 +409,7 @@ describe('malformed input', () => {
       'expand to too much',
     ],
     [`# ${'x'.repeat(1024 * 1024)}`, 'larger than 1 MiB'],
-    ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is not a known key here'],
+    ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is an unknown key'],
   ])('%.30s', (text, words) => {
     const lines = problemLines(text);
     expect(lines.join('\n')).toContain(words);

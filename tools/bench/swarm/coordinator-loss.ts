@@ -113,7 +113,7 @@ async function measureGone(kit: SwarmHarness, { coordinator, coordinatorPid, sta
   kill(coordinatorPid);
   await until('every process is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
   const goneMs = monotonicNowMs() - atMs;
-  const messages = new Set(started.flatMap(({ text }) => /^left: .*$/m.exec(text())?.[0] ?? []));
+  const messages = new Set(started.flatMap(({ text }) => /^left the swarm: .*$/m.exec(text())?.[0] ?? []));
   const suffix = messages.size === 0 ? '' : `; the others printed "${[...messages].join('", "')}"`;
   out(`  kill -9 ${coordinatorName(coordinator)}: ${before} processes gone after ${(goneMs / 1000).toFixed(2)} s${suffix}`);
   return goneMs;

@@ -10,7 +10,7 @@ import { parseRtcp } from '../codec/rtcp.ts';
 import { isRtcp, RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../codec/rtp.ts';
 import { DelayLine } from '../delay-line.ts';
 import { Demux, type DemuxStream } from '../demux.ts';
-import { type CompiledScript, compileScript, Pacer } from '../pacer.ts';
+import { type CompiledScript, compileScript, Pacer, SKIPPED_MEDIA_TAINT } from '../pacer.ts';
 import type { PacketNetwork, PacketSink, PayloadStore } from '../packet-batch.ts';
 import type { PacketScript } from '../packet-script.ts';
 import { ACCEPTED, DUPLICATE, ReceiveTable } from '../receive-stats.ts';
@@ -355,7 +355,7 @@ class Engine implements MediaEngine, PacketSink {
     const { health, network } = this.#init;
     for (const counts of this.#counts) counts.flush();
     if (this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX) health.taint('media sent late');
-    if (this.#skipped > 0) health.taint('media left out: it was more than 200 ms late'); // released wording
+    if (this.#skipped > 0) health.taint(SKIPPED_MEDIA_TAINT);
     this.#skipped = 0;
     const taint = this.#shared.line.takeTaint();
     if (taint !== null) health.taint(taint);

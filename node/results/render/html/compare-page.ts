@@ -65,7 +65,7 @@ function overlays(runs: readonly ComparedRun[], differences: readonly Difference
       return chart({ title: differenceName(each), x, y: unitAxis(each.unit), lines });
     });
   const loads = runs.map(({ summary: { load } }, index) => line(index, load.curve.stepMs, load.curve.active));
-  return grid([chart({ title: 'active endpoints', x, y: unitAxis('count'), lines: loads }), ...charts]);
+  return grid([chart({ title: 'active virtual users', x, y: unitAxis('count'), lines: loads }), ...charts]);
 }
 
 const differencesOf = ({ comparison }: EvaluatedRun, subject: Difference['of']): HtmlContent =>

@@ -49,7 +49,7 @@ function reproductionSection({
     labeledValues([
       ['Command', command === null && kept(command)],
       ['Version', code(run.version)],
-      ['Seed', kept(seed)],
+      ['Random seed', kept(seed)],
       ['Plan hash', code(run.planHash)],
       ['Bundle hash', kept(bundleHash)],
       ['Artifact store', artifacts !== undefined && code(artifacts.store)],

@@ -77,7 +77,7 @@ export function loadSection(view: ReportContext): HtmlContent {
   return [
     grid([
       timeChart(view, 'Virtual users', 'count', loadLines(view, view.timeline.groups)),
-      timeChart(view, 'Responses per second', 'count', rates, 'by latency metric'),
+      timeChart(view, 'Responses per second', 'count', rates),
     ]),
     modelTable(section),
     section.note !== '' && note(section.note),

@@ -8,7 +8,14 @@ import { type BudgetVerdict, budgetSentence } from '../../compare/evaluate.ts';
 import type { RunComparisonResult } from '../../compare/runs.ts';
 import type { Summary } from '../../schemas/summary-types.ts';
 import { metricComparison, requestComparison } from '../view/comparison.ts';
-import { budgetOutcome, budgetTable, comparisonSentence, differenceTable, leadingDifferences } from '../view/differences.ts';
+import {
+  budgetOutcome,
+  budgetTable,
+  comparisonSentence,
+  differenceTable,
+  leadingDifferences,
+  type RunTitles,
+} from '../view/differences.ts';
 import { outcomeOf } from '../view/outcome.ts';
 import { planWarning } from '../view/run-pairs.ts';
 import { createPage, heading, type TerminalFormat, type TerminalPage } from './page.ts';
@@ -31,7 +38,7 @@ function budgetHeadline(verdict: BudgetVerdict, { style, width }: TerminalPage):
   return justify(` ${style.badge(word, tone)} ${sentence}`, `${style.dim(`exit ${EXIT[verdict.exit]}`)}  `, width);
 }
 
-function budgetLines(verdict: BudgetVerdict, page: TerminalPage): string[] {
+function budgetLines(verdict: BudgetVerdict, page: TerminalPage, titles?: RunTitles): string[] {
   const { results, obstacles } = verdict;
   const { style, truncateAt } = page;
   const omitted = Math.max(0, results.filter(({ state }) => state === 'pass').length - MET_BUDGETS_SHOWN);
@@ -40,12 +47,12 @@ function budgetLines(verdict: BudgetVerdict, page: TerminalPage): string[] {
     ...obstacles.flatMap((text) =>
       wrap(sanitizeLine(text), truncateAt - 6).map((line, index) => `  ${style.bad(index === 0 ? '•' : ' ')} ${line}`),
     ),
-    ...tableLines(budgetTable(results.slice(0, results.length - omitted)), page),
+    ...tableLines(budgetTable(results.slice(0, results.length - omitted), titles), page),
     ...omittedLine(omitted, 'within the budget', page),
   ];
 }
 
-function differenceLines(comparison: RunComparisonResult, page: TerminalPage): string[] {
+function differenceLines(comparison: RunComparisonResult, page: TerminalPage, titles?: RunTitles): string[] {
   const { style, truncateAt } = page;
   const shown = leadingDifferences(comparison).slice(0, DIFFERENCES_SHOWN);
   return [
@@ -53,7 +60,7 @@ function differenceLines(comparison: RunComparisonResult, page: TerminalPage): s
     ...comparison.notes.flatMap((note) =>
       wrap(sanitizeLine(note), truncateAt - 6).map((line, index) => style.warn(`  ${index === 0 ? '!' : ' '} ${line}`)),
     ),
-    ...tableLines(differenceTable(shown), page),
+    ...tableLines(differenceTable(shown, titles), page),
     ...omittedLine(comparison.differences.length - shown.length, 'with compare --out html=FILE or --json', page),
     '',
   ];
@@ -111,6 +118,7 @@ export function renderVerdicts(
   format: TerminalFormat,
 ): string[] {
   const page = createPage(format, COLUMNS_MAX);
-  const legend = page.style.dim(`  first: ${sanitizeLine(first)}; second: this run`);
-  return ['', legend, ...differenceLines(comparison, page), ...(budget === null ? [] : budgetLines(budget, page))];
+  const legend = page.style.dim(`  compared with ${sanitizeLine(first)}`);
+  const titles: RunTitles = ['baseline', 'this run'];
+  return ['', legend, ...differenceLines(comparison, page, titles), ...(budget === null ? [] : budgetLines(budget, page, titles))];
 }

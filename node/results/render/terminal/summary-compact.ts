@@ -76,8 +76,8 @@ function reportLines(summary: Summary, { writesHtml = false }: CompactFormat, pa
   const path = reportPath(summary);
   if (path === null) return [];
   return [
-    ...labeled('report', [path], page),
-    ...(writesHtml ? [] : labeled('HTML page', [shellJoin('quilt-swarm', 'report', path)], page)),
+    ...labeled('folder', [path], page),
+    ...(writesHtml ? [] : labeled('for HTML', [shellJoin('quilt-swarm', 'report', path)], page)),
     ...labeled('details', ['see summary.txt, or use --summary-mode full'], page),
   ];
 }

@@ -61,7 +61,7 @@ export function totalLines(summary: Summary, page: TerminalPage): string[] {
   return [
     ...labeled('requests', wrapItems(requestItems(summary), room).map(page.style.bold), page),
     ...labeled('checks', sentence(checkText(summary)), page),
-    ...labeled('endpoints', wrapItems(loadItems(summary), room), page),
+    ...labeled('users', wrapItems(loadItems(summary), room), page),
     ...labeled('cost', sentence(costText(summary)), page),
     ...(artifacts === undefined
       ? []

@@ -36,12 +36,16 @@ function intervalText(difference: Difference): string {
   return first === null || interval === null ? '' : changeText(difference, first, interval.low, interval.high);
 }
 
-export const differenceTable = (differences: readonly Difference[]): Table => ({
+/** The column titles of the two compared runs. */
+export type RunTitles = readonly [first: string, second: string];
+const RUN_TITLES: RunTitles = ['first', 'second'];
+
+export const differenceTable = (differences: readonly Difference[], titles = RUN_TITLES): Table => ({
   leading: ['statistic', 'verdict'],
   ...buildTable(differences, [
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, tone: 'name', cell: differenceName },
-    { title: 'first', optional: 1, cell: (row) => valueText(row, row.first) },
-    { title: 'second', cell: (row) => valueText(row, row.second) },
+    { title: titles[0], optional: 1, cell: (row) => valueText(row, row.first) },
+    { title: titles[1], cell: (row) => valueText(row, row.second) },
     { title: 'change', cell: estimateText },
     { title: '95 % interval', cell: intervalText },
     { title: 'based on', kind: 'text', only: 'document', cell: ({ interval, method }) => (interval === null ? '' : method) },
@@ -76,7 +80,7 @@ export function budgetOutcome({ exit }: BudgetVerdict): { readonly word: string;
   return exit === 'generatorOverloaded' ? { word: 'TAINTED', tone: 'warn' } : { word: 'FAIL', tone: 'bad' };
 }
 
-export function budgetTable(results: readonly BudgetResult[]): Table {
+export function budgetTable(results: readonly BudgetResult[], titles = RUN_TITLES): Table {
   const toned = ({ state }: BudgetResult, text: string): TableCell => ({ text, tone: BUDGET_STATES[state].tone });
   const measured = ({ second, limit, unit }: BudgetResult): string =>
     second === null ? NONE : formatMeasured(second, limit ?? second, unit);
@@ -86,8 +90,8 @@ export function budgetTable(results: readonly BudgetResult[]): Table {
     { title: 'result', short: '', kind: 'status', cell: ({ state }) => BUDGET_STATES[state] },
     { title: 'statistic', short: '', kind: 'text', isFlexible: true, cell: ({ what }) => what },
     { title: 'budget', tone: 'dim', cell: ({ budget }) => budget },
-    { title: 'first', cell: ({ first, unit }) => (first === null ? NONE : formatValue(first, unit)) },
-    { title: 'second', cell: (result) => toned(result, measured(result)) },
+    { title: titles[0], cell: ({ first, unit }) => (first === null ? NONE : formatValue(first, unit)) },
+    { title: titles[1], cell: (result) => toned(result, measured(result)) },
     { title: 'change', cell: (result) => toned(result, budgetChange(result)) },
     { title: 'limit', optional: 1, tone: 'dim', cell: ({ limit, unit }) => (limit === null ? NONE : formatValue(limit, unit)) },
     { title: '', kind: 'text', only: 'terminal', cell: (result) => toned(result, explanation(result)) },

@@ -58,7 +58,7 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
     title: 'Load',
     note: notes.join(' · '),
     ...buildTable(groups.length > 1 ? [...groups, total] : groups, [
-      { title: 'group', short: 'endpoints', kind: 'text', isFlexible: true, cell: nameCell },
+      { title: 'group', short: 'users', kind: 'text', isFlexible: true, cell: nameCell },
       { title: 'type', kind: 'text', isNote: true, optional: 3, tone: 'dim', cell: ({ type }) => type },
       { title: 'planned', cell: ({ livesDue }) => formatCount(livesDue) },
       { title: 'started', cell: (group) => countCell(group.started, hasMissedStarts(group)) },
@@ -133,7 +133,7 @@ export function secondaryMetrics({ load: { total }, thresholds, errors, integrit
   const met = thresholds.length === 0 ? 'none set' : `${thresholds.filter(isMet).length} of ${thresholds.length}`;
   return [
     { label: 'Peak virtual users', value: formatCount(total.activePeak), detail: `of ${formatCount(total.activePeakPlanned)} planned` },
-    { label: 'Started', value: formatCount(total.started), detail: `${formatCount(total.failed)} failed` },
+    { label: 'Users started', value: formatCount(total.started), detail: `${formatCount(total.failed)} failed` },
     { label: 'Thresholds met', value: met, detail: '' },
     { label: 'Target errors', value: formatCount(errors.targetTotal), detail: `${formatCount(errors.generatorTotal)} generator errors` },
     { label: 'Tainted windows', value: formatPercent(integrity.taintedShare), detail: '' },

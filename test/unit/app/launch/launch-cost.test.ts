@@ -33,9 +33,9 @@ describe('the cost of a launch', () => {
   it('shows the expected cost, the worst case and the exclusions', () => {
     const cost = costOf(EIGHT);
     const [first = '', second = '', ...rest] = costLines(cost);
-    expect(first).toMatch(/^cost {8}about \d\.\d\d USD for 1\d m \d\d s per instance, including waits; at worst \d\.\d\d USD$/);
-    expect(second).toContain('the kill timers fire after 50 m');
-    expect(rest.join('\n')).toMatch(/8 x aws eu-central-1 c7i\.xlarge: instances \d.*disks .*addresses .*traffic \d\.\d\d USD/);
+    expect(first).toMatch(/^cost {8}about \d\.\d\d USD in total \(each instance runs for 1\d m \d\d s\); at worst \d\.\d\d USD$/);
+    expect(second).toContain('the shutdown timers fire after 50 m');
+    expect(rest.join('\n')).toMatch(/8 x aws eu-central-1 c7i\.xlarge: instances \d.*disks .*public IPs .*traffic \d\.\d\d USD/);
     expect(rest.join('\n')).toMatch(/not included: .*taxes/);
     expect(cost.estimate.worstUsd).toBeGreaterThan(cost.estimate.expectedUsd ?? Number.NaN);
   });
@@ -61,7 +61,7 @@ describe('the cost of a launch', () => {
     expect(unknown.estimate.excluded).toEqual([expect.stringMatching(/^traffic of callers, /)]);
   });
 
-  it('never exceeds the cost limit, because the kill timers fire first', () => {
+  it('never exceeds the cost limit, because the shutdown timers fire first', () => {
     const free = costOf(EIGHT);
     const limit = ((free.estimate.lateUsd ?? 0) + (free.estimate.worstUsd ?? 0)) / 2;
     const bound = costOf(EIGHT, { maxCostUsd: limit });

@@ -23,13 +23,13 @@ describe('an invalid request', () => {
     ['POST', '/api/v1/orders', { order: 'scale', group: '*', factor: 'half' }, 'body.factor', /must be a number, not/],
     ['POST', '/api/v1/orders', { order: 'explode' }, 'body.order', /stop.*scale/],
     ['POST', '/api/v1/runs', { path: 'a.yaml', nodes: 51 }, 'body.nodes', /must be at most 50/],
-    ['POST', '/api/v1/runs', { path: 'a.yaml', nods: 2 }, 'body.nods', /is not a known key here/],
+    ['POST', '/api/v1/runs', { path: 'a.yaml', nods: 2 }, 'body.nods', /is an unknown key/],
     ['POST', '/api/v1/runs', { path: 'a.yaml', variables: { callers: 3 } }, 'body.variables.callers', /must be text/],
     ['POST', '/api/v1/runs', [], 'body', /must be a map/],
     ['PUT', '/api/v1/scenario', { path: 'a.yaml' }, 'body.text', /is missing/],
     ['PUT', '/api/v1/scenario', { path: '', text: '' }, 'body.path', /must not be empty/],
     ['GET', '/api/v1/timeline?fromMs=soon', undefined, 'query.fromMs', /must be/],
-    ['GET', '/api/v1/timeline?from=1', undefined, 'query.from', /is not a known key here/],
+    ['GET', '/api/v1/timeline?from=1', undefined, 'query.from', /is an unknown key/],
     ['GET', '/api/v1/scenario', undefined, 'query.path', /is missing/],
   ] as const)('%s %s %j is rejected with the field and the allowed values', async (method, url, body, key, words) => {
     const { ask } = await createConsoleHarness();

@@ -277,7 +277,8 @@ it('skips the media that a stalled generator missed, and taints the window', asy
   expect(schedule.takeTaint()).toBeNull();
   sent.rtp.length = 0;
   play(2_000, 2_000);
-  expect([sent.rtp.length, schedule.takeTaint()]).toEqual([near(10, 0.1), expect.stringContaining('skipped')]);
+  const reason = 'media left out: it was more than 200 ms late'; // released wording
+  expect([sent.rtp.length, schedule.takeTaint()]).toEqual([near(10, 0.1), reason]);
 });
 
 describe('an answer', () => {

@@ -75,7 +75,7 @@ it('reports the requirements of 100,000 held connections before the run', async 
     return found === null ? [] : connectionsPlanLines(found);
   };
   expect(await held('ws://127.0.0.1:80/', 20_000)).toEqual([
-    'connections 100,000 held at the peak, by 6 workers per node, 19,600 each (ulimit -n 20000)',
+    'connections 100,000 in total at the peak, on 6 workers per node; the limit is 19,600 per worker (ulimit -n 20000)',
     'ports       100,000 needed to 127.0.0.1:80, as many as needed',
   ]);
   expect((await held('ws://[::1]/', 20_000))[1]).toContain('NOT ENOUGH');
@@ -89,7 +89,7 @@ it('reports the requirements of 100,000 held connections before the run', async 
   ]);
   expect((await viewers('wss://cdn.test/'))[1]).toContain('300,000 needed with the listeners');
   expect((await held('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ on one/, 'some on one'))).toEqual([
-    'connections 100,000 held at the peak, by 256 workers per node, 300 each (ulimit -n 700): NOT ENOUGH, raise ulimit -n or use more nodes',
+    'connections 100,000 in total at the peak, on 256 workers per node; the limit is 300 per worker (ulimit -n 700): NOT ENOUGH, raise ulimit -n or use more nodes',
     'ports       100,000 needed to 192.0.2.1:443, some on one address: NOT ENOUGH, add addresses to the interface or use more machines',
   ]);
 });

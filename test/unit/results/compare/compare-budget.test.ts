@@ -210,7 +210,7 @@ it('lists exceeded budgets first, with the size of the change', () => {
   const budget = value(evaluate([], { first, second, worseMax: 0.1 }));
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
-    'FAIL 1 of 4 over the budget, worst is slow\ufffd[2J p(95): +100 % exit 99',
+    'FAIL 1 of 4 budgets exceeded, worst is slow\ufffd[2J p(95): +100 % exit 99',
     'budget first second change limit',
     '✗ slow\ufffd[2J p(95) <+10% 50.0 ms 100 ms +100 % 55.0 ms',
   ]);

@@ -42,12 +42,16 @@ describe('the dashboard', () => {
 
   it('shows the phase, time, endpoints, nodes and coordinator in its first line', () => {
     const [first] = renderDashboard({ ...VIEW, term: 3 }, { columns: 100, rows: 24 }, createStyle(false));
-    expect(first).toMatch(/^ RUNNING +00:22\/00:30 +endpoints 159\/160 +nodes 3\/4 +coordinator seed term 3/);
+    expect(first).toMatch(/^ RUNNING +00:22\/00:30 +users 159\/160 +nodes 3\/4 +coordinator seed term 3/);
+  });
+
+  it('does not show more users than planned as a fraction', () => {
+    expect(renderPlain({ ...VIEW, endpointsActive: 4, endpointsPlanned: 3 })).toContain('users 4 (3 planned)');
   });
 
   it('shows no total duration before the load starts', () => {
     const forming: DashboardView = { ...VIEW, phase: 'forming' };
-    expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
+    expect(renderDashboard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +users/);
     expect(renderPlain(forming)).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
   });
 

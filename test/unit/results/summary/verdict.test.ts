@@ -187,14 +187,14 @@ describe('the verdict', () => {
   it('reports the number of endpoints that failed to join, not of those that joined', () => {
     const errorSummary = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
     expect(computeVerdict({ ...CLEAN, ...groups({ livesFailed: 250, errorSummary }) }).reasons[0]?.message).toBe(
-      `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${errorSummary}`,
+      `group phones: 250 of 1,000 users failed to join or were disconnected: ${errorSummary}`,
     );
   });
 
   it('does not mention joining for HTTP endpoints', () => {
     expect(
       computeVerdict({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, errorSummary: 'status 422' }) }).reasons[0]?.message,
-    ).toBe('group phones: 250 of 1,000 endpoints had no successful request: status 422');
+    ).toBe('group phones: 250 of 1,000 users had no successful request: status 422');
   });
 
   it('reports the load missing after a tolerated loss once', () => {

@@ -54,8 +54,8 @@ export function PlanCard({ plan }: { plan: ValidPlan }) {
   const { durationMs, endpointCount, activeMax, meetingCount, shardCount, groups, curve, nodes, unplaceable, machines } = plan;
   const statistics: ReadonlyArray<readonly [string, string]> = [
     ['Duration', formatClock(durationMs)],
-    ['Endpoints', formatCount(endpointCount)],
-    ['Peak concurrent', formatCount(activeMax)],
+    ['Users in total', formatCount(endpointCount)],
+    ['Peak concurrent users', formatCount(activeMax)],
     ['Meetings', formatCount(meetingCount)],
     ['Shards', formatCount(shardCount)],
   ];

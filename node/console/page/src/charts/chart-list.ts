@@ -39,7 +39,7 @@ export function loadCharts(history: TimelineStore, group: string): ChartSpec[] {
   const joinNames = [...new Set(joins.map(({ metric }) => metric))].slice(0, 2);
   return [
     {
-      title: 'Endpoints',
+      title: 'Virtual users',
       format: formatCount,
       lines: [
         { label: 'assigned', tone: 'series-3', read: sum('owned') },

@@ -95,7 +95,7 @@ export function ReportView({
       <div class="columns">
         <Card title="Load delivered" aside={<span class="dim">{loadSection.note}</span>}>
           <SmallCurve
-            label="Endpoints over the run"
+            label="Virtual users over the run"
             stepMs={load.curve.stepMs}
             main={load.curve.active}
             other={load.curve.planned}

@@ -37,7 +37,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
   const aside = failing === 0 ? null : <Chip tone="bad">{`${failing} of ${thresholds.length} not met`}</Chip>;
   return (
     // After a run, the live card and the report's card are on the same page, so their titles differ.
-    <Card title={when === 'now' ? 'Thresholds' : 'Thresholds, measured'} aside={aside}>
+    <Card title={when === 'now' ? 'Thresholds' : 'Thresholds at the end'} aside={aside}>
       {thresholds.length === 0 && (
         <p class="dim">{isForming ? 'Thresholds are evaluated once the load starts.' : 'The scenario has no thresholds.'}</p>
       )}
@@ -63,7 +63,7 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
                   {threshold.why ?? `${when} ${measured}`} · limit {formatValue(limit, unit)}
                   {abortOnFail ? ' · ends the run' : ''}
                 </span>
-                <span>{margin === null ? '' : `${formatShare(Math.abs(margin))} ${margin >= 0 ? 'left' : 'over'}`}</span>
+                <span>{margin === null ? '' : `${formatShare(Math.abs(margin))} ${margin >= 0 ? 'margin' : 'over'}`}</span>
               </div>
             </li>
           );

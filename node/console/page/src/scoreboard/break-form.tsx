@@ -92,7 +92,7 @@ function BreakForm({ typed: values, onTyped, onBreak, onClose }: BreakFormProps)
             onChange={({ currentTarget: { value } }) => onTyped({ ...values, type: value, options: typeOf(value)?.example ?? '' })}
           >
             <option value="">select a type</option>
-            <optgroup label="Endpoints and the swarm">{options(false)}</optgroup>
+            <optgroup label="Virtual users and the swarm">{options(false)}</optgroup>
             <optgroup label="Hosts with a scout">{options(true)}</optgroup>
           </select>
         </label>

@@ -32,13 +32,13 @@ const stops: readonly StopChoice[] = [
     name: 'Drain and stop',
     request: { order: 'stop', mode: 'drain' },
     command: 'quilt-swarm stop',
-    question: 'Endpoints leave gracefully, the last metrics are collected, and the run ends. It cannot be resumed.',
+    question: 'Virtual users leave gracefully, the last metrics are collected, and the run ends. It cannot be resumed.',
   },
   {
     name: 'Stop now',
     request: { order: 'stop', mode: 'now' },
     command: 'quilt-swarm stop --now',
-    question: 'Endpoints are disconnected immediately, and the run ends. It cannot be resumed.',
+    question: 'Virtual users are disconnected immediately, and the run ends. It cannot be resumed.',
   },
 ];
 

@@ -96,7 +96,5 @@ export function groupLines(groups: readonly DashboardGroup[], columns: number, s
 export function hiddenGroupsLine(hidden: readonly DashboardGroup[], columns: number, style: Style): string {
   const active = hidden.reduce((sum, group) => sum + group.active, 0);
   const planned = hidden.reduce((sum, group) => sum + group.planned, 0);
-  return style.dim(
-    truncate(` … ${plural(hidden.length, 'more group')}, endpoints ${formatCount(active)}/${formatCount(planned)}`, columns),
-  );
+  return style.dim(truncate(` … ${plural(hidden.length, 'more group')}, users ${formatCount(active)}/${formatCount(planned)}`, columns));
 }

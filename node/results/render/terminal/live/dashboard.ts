@@ -41,8 +41,11 @@ function clockText({ phase, elapsedMs, totalMs }: DashboardView, isShort = false
   return totalMs === null || isShort || !isOfPlan ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
 }
 
-const endpointsText = (view: DashboardView): string =>
-  `endpoints ${formatCount(view.endpointsActive)}/${formatCount(view.endpointsPlanned)}`;
+/** More users than planned are active while some finish their requests. A fraction such as 4/3 would look like a mistake. */
+function endpointsText({ endpointsActive, endpointsPlanned }: DashboardView): string {
+  const [active, planned] = [formatCount(endpointsActive), formatCount(endpointsPlanned)];
+  return endpointsActive > endpointsPlanned ? `users ${active} (${planned} planned)` : `users ${active}/${planned}`;
+}
 
 /** Mentions the coordinator only if it is missing or newly elected. */
 function coordinatorText({ coordinator, term, phase }: DashboardView): string | null {
