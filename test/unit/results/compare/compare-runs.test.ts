@@ -171,7 +171,7 @@ it("does not attribute the generator's lateness to the target, or excuse more th
   const late = (latenessMs: number, factor: number) => syntheticRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
   const [first, second] = [late(5, 1), late(80, 1.3)];
   expect([second, late(80, 3)].map((run) => found(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
-  expect(compareRuns(first, second).notes.join()).toContain('p99 80.0 ms against 5.00 ms');
+  expect(compareRuns(first, second).notes.join()).toContain('p99 lag 80.0 ms, other run 5.00 ms');
 });
 
 it.each([
