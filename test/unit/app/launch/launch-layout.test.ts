@@ -109,7 +109,7 @@ describe('the committee', () => {
     expect(cost.committeeExtraMs).toBe(60_000 + DEFAULT_TIMING.observerWaitMs);
     expect(committee).toMatchObject({ isCommittee: true, count: 3, egressUsd: 0 });
     expect(committee!.worstUsd - (load!.worstUsd - load!.egressUsd)).toBeGreaterThan((3 * 0.089 * cost.committeeExtraMs) / 3_600_000);
-    expect(costLines(cost).join('\n')).toMatch(/waits up to .* for this machine.*3 x aws us-east-1 c7i\.large \(committee\)/s);
+    expect(costLines(cost).join('\n')).toMatch(/can run 11 m 00 s longer.*3 x aws us-east-1 c7i\.large \(committee\)/s);
     const maxCostUsd = (cost.estimate.lateUsd + cost.estimate.worstUsd!) / 2;
     expect(costOfLaunch(short, requests, false, { joinWithinMs: 60_000, maxCostUsd }).estimate.worstUsd).toBeLessThanOrEqual(maxCostUsd);
   });
