@@ -45,6 +45,6 @@ export function renderSummary(summary: Summary, format: TerminalFormat): string[
     artifactLines(summary, page),
     // A truncated path cannot be pasted, so these lines may be wider than the page.
     sectionLines(fileTable(summary), page, { width: Number.POSITIVE_INFINITY }),
-    [headline(summary, page), ...mainReasonLines(summary, page), ...(path === null ? [] : [`    ${page.style.dim('folder')}  ${path}`])],
+    [headline(summary, page), ...mainReasonLines(summary, page), ...(path === null ? [] : [`    ${page.style.dim('report')}  ${path}`])],
   ]);
 }

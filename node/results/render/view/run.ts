@@ -58,7 +58,7 @@ export function loadTable({ load: { groups, total, meetingsPlanned, meetingsProv
     title: 'Load',
     note: notes.join(' · '),
     ...buildTable(groups.length > 1 ? [...groups, total] : groups, [
-      { title: 'group', short: 'users', kind: 'text', isFlexible: true, cell: nameCell },
+      { title: 'group', short: 'endpoints', kind: 'text', isFlexible: true, cell: nameCell },
       { title: 'type', kind: 'text', isNote: true, optional: 3, tone: 'dim', cell: ({ type }) => type },
       { title: 'planned', cell: ({ livesDue }) => formatCount(livesDue) },
       { title: 'started', cell: (group) => countCell(group.started, hasMissedStarts(group)) },
