@@ -155,7 +155,7 @@ describe('the first reason', () => {
     expect(verdict).toMatch(/^ {2}FAIL {2}demo .*exit 99/);
     expect(reason).toMatch(/long\.example: the certificate is not trusted \(self-signed certificate\), 119 of 119 errors$/);
     expect(remedy).toMatch(/NODE_EXTRA_CA_CERTS=FILE.*`insecureTls: true`/);
-    expect(report).toBe('    folder  runs/2026-11-24T16-00-00-demo');
+    expect(report).toBe('    report  runs/2026-11-24T16-00-00-demo');
     expect(lines).toContainEqual(expect.stringContaining(example));
   });
 });
