@@ -207,7 +207,7 @@ function createPartTracker(init: UploadInit, plan: ResumePlan, statePath: string
         .digest();
       return { ETag: await sendVerified(send, command, md5) };
     }
-    // Upload passes the metadata on to every command, and a store may be strict about what belongs to which.
+    // Let pending writes of the state file finish before the upload completes.
     if (command instanceof CompleteMultipartUploadCommand) await writing;
     return send(command);
   };

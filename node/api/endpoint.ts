@@ -1,4 +1,4 @@
-// The interface of an endpoint type. To add a type, add a file (or a folder with an index.ts) to this folder that
+// The interface of an endpoint type. To add a type, add a file (or a folder with an index.ts) to node/endpoints that
 // exports `endpointType: EndpointType`; the registry discovers it, and the compliance suite tests it automatically. An
 // endpoint never throws because of the target's behavior. It reports target errors with `context.fail` and generator
 // errors with `context.reportGeneratorError`.
@@ -30,7 +30,10 @@ export interface EndpointType<Options = unknown> {
   readonly options: ZodType<Options>;
   /** Validation beyond the schema, such as a missing program. The `key` of a problem is relative to `behavior`. */
   readonly check?: (options: Options, facts: ValidationEnvironment) => Problem[];
-  /** Warnings of `validate` about options that are valid but probably unintended. `written` is the behavior before defaults are applied. */
+  /**
+   * Warnings of `validate` about options that are valid but probably unintended. `rawOptions` is the behavior before
+   * defaults are applied.
+   */
   readonly warnings?: (options: Options, written: unknown, facts: ValidationEnvironment) => Problem[];
   /**
    * Returns the host:port pairs or URLs that this behavior sends load to, for the manifest's target allowlist (P7).

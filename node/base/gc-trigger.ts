@@ -23,7 +23,7 @@ function exposeGc(): Collect | null {
   return typeof found === 'function' ? (found as Collect) : null;
 }
 
-/** `bytesBetween` is the interval between collections. A smaller value costs CPU time, and a larger one costs memory. */
+/** `intervalBytes` is the amount of garbage between collections. A smaller value costs CPU time, and a larger one costs memory. */
 export function createGcTrigger(kind: Kind, bytesBetween: number): GcTrigger {
   let bytesSince = 0;
   return {

@@ -44,7 +44,7 @@ const CHOICE_MIN = 64;
 const SMALL_SWARM = 16;
 /** A peer that has been silent for this many idle periods no longer receives announcements. */
 const FORGET_PERIODS = 4;
-/** A neighbor that is disconnected and silent for UNREACHABLE_PERIODS idle periods is replaced, and retried after TRY_AGAIN_PERIODS. */
+/** A neighbor that is disconnected and silent for UNREACHABLE_PERIODS idle periods is replaced, and retried after RETRY_PERIODS. */
 const UNREACHABLE_PERIODS = 2;
 const TRY_AGAIN_PERIODS = 12;
 

@@ -216,7 +216,7 @@ function applyDecision(derived: AssignmentState, entry: DecisionEntry, policy: N
 }
 
 /**
- * Returns the assignment after the last decision of `chain`. Continues from `known` if that covers a prefix of the
+ * Returns the assignment after the last decision of `chain`. Continues from `cached` if that covers a prefix of the
  * chain, because the first decision costs shards x nodes and later ones are cheap.
  */
 export function assignmentOf(plan: Plan, chain: ChainView, policy: NodeLossPolicy, known: AssignmentState | null): AssignmentState {

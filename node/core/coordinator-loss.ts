@@ -1,7 +1,7 @@
 // Distinguishes a stalled coordinator from a lost one. In both cases a successor is elected within seconds, so that
-// leases are renewed. The former coordinator must then write a `returned` entry within the coordinator timeout;
-// otherwise it is lost, and a run with the policy `terminate` ends. Each term has a separate deadline, which later
-// terms do not extend.
+// leases are renewed. The former coordinator must then write a `returned` entry within the coordinator timeout plus
+// RETURN_MARGIN_MS; otherwise it is lost, and a run with the policy `terminate` ends. Each term has a separate
+// deadline, which later terms do not extend.
 
 import { append } from './append.ts';
 import type { Effects } from './events.ts';

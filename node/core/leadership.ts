@@ -40,7 +40,7 @@ function mayFollow(facts: LogFacts, { committee, decision }: CommitteeInForce, n
 }
 
 /**
- * Returns the committee in force at `base`. `known` memoizes results by decision (null if missing or invalid), so that
+ * Returns the committee in force at `base`. `cache` memoizes results by decision (null if missing or invalid), so that
  * many leads cost one traversal.
  */
 function committeeAt(

@@ -1,4 +1,4 @@
-// Defines the swarm protocol's data types: log entries, gossip messages and direct messages. node/protocols encodes them,
+// Defines the swarm protocol's data types: log entries, gossip messages and direct messages. core/codec encodes them,
 // node/adapters transports them, and the core validates them. Fields named swarmMs are in swarm time; other times are
 // on the sender's clock and are only echoed back to it. Any change here changes the wire format and requires a new
 // WIRE_VERSION.

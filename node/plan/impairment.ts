@@ -90,7 +90,10 @@ const PRESETS = {
 
 export const presetSchema = z.enum(Object.keys(PRESETS) as (keyof typeof PRESETS)[]);
 
-/** The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`. */
+/**
+ * The keys shared by a group's impairment and the fault. Each adds its own keys and then applies `checkImpairment`.
+ * Users write `share` as `percentage` (base/yaml/key-aliases.ts).
+ */
 export const impairmentSchema = linkSchema.extend({
   preset: presetSchema.optional().meta({ description: 'Predefined conditions. Other keys override its values.' }),
   share: percentageSchema.optional().meta({ description: 'Percentage of the callers that are affected. Default: 100%.' }),

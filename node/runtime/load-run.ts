@@ -55,7 +55,7 @@ export interface LoadRunInit {
   /** Bundles are unpacked below it. */
   readonly folder: string;
   readonly readScenario: ReadScenario;
-  /** Simulator builds that ship with the program. The scenario sees them as ./extras. */
+  /** Builds of external programs that ship with quilt-swarm. The scenario sees them as ./extras. */
   readonly extrasFolder?: string | undefined;
 }
 

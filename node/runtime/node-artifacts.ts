@@ -1,8 +1,8 @@
-// Uploads a node's artifacts to the artifact store, by running the collector (results/artifacts/collector.ts) from when the run
-// is known until the node exits. Nodes that write the report also survey the store for missing artifacts of all nodes.
-// Nodes coordinate only through their file lists in the store, so no bulk data passes through the coordinator. Every
-// wait has a time limit, which the operator can shorten (`hurry`), and files that could not be uploaded stay in the
-// folder.
+// Uploads a node's artifacts to the artifact store, by running the collector (results/artifacts/collector.ts) from when
+// the run is known until the node exits. Nodes that write the report also check the store for missing artifacts of all
+// nodes (`survey`). Nodes coordinate only through their file lists in the store, so no bulk data passes through the
+// coordinator. Every wait has a time limit, which the operator can shorten (`hurry`), and files that could not be
+// uploaded stay in the folder.
 
 import { isAbsolute, relative, sep } from 'node:path';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
@@ -89,7 +89,7 @@ class ArtifactUploader implements NodeArtifacts {
   readonly #init: NodeArtifactsInit;
   readonly #options: ArtifactsOptions;
   readonly #note: Note;
-  /** Aborts everything, whereas `#sending` aborts only this node's uploads. */
+  /** Aborts everything, whereas `#uploadAbort` aborts only this node's uploads. */
   readonly #ending = new AbortController();
   readonly #sending = new AbortController();
   #runId: string | null = null;

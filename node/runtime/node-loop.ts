@@ -4,7 +4,7 @@
 // anti-entropy repairs the loss.
 //
 // Events are timestamped when they are processed, not when they arrive, so that leases are checked against the current
-// time even after a backlog or a pause. Any exception is a bug: the loop stops permanently and calls `onFault`.
+// time even after a backlog or a pause. Any exception is a bug: the loop stops permanently and calls `onInternalError`.
 
 import type { Effects, NodeEvent } from '../core/events.ts';
 import type { NodeId } from '../core/messages.ts';

@@ -1,7 +1,6 @@
 // The schema of a scenario file: every key with its type and description. Objects are strict, so a misspelled key is an
-// error. Checks that span several keys (a threshold's metric, unique rows, the length of the run) are in check-*.ts,
-// and each endpoint type defines the schema of its `behavior:`. The JSON Schema for editors is generated from this
-// file.
+// error. Checks that span several keys (a threshold's metric, unique rows, the length of the run) are in validate/, and
+// each endpoint type defines the schema of its `behavior:`. The JSON Schema for editors is generated from this file.
 
 import { z } from 'zod';
 import { isEncoding } from '../base/decode-text.ts';

@@ -25,7 +25,7 @@ export interface ResolvedVariables {
 const isMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** `given` holds the command-line values. Their errors have the path ['-e NAME'] and no position in the file. */
+/** Errors in `cliValues` have the path ['-e NAME'] and no position in the file. */
 export function resolveVariables(
   section: unknown,
   given: Readonly<Record<string, string>>,

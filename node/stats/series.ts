@@ -18,7 +18,10 @@ export function seriesKey(metric: string, tags: Tags): string {
 /** The cache is cleared when it reaches this size. */
 const KEYS_MAX = 20_000;
 
-/** Memoizes `make` so that it returns the same string instance. A new string must be flattened and hashed before a map can look it up. */
+/**
+ * Memoizes `createKey` so that it returns the same string instance. A new string must be flattened and hashed before a
+ * map can look it up.
+ */
 export function memoizeKeys<First>(make: (first: First, second: string) => string): typeof make {
   const known = new Map<First, Map<string, string>>();
   let count = 0;

@@ -15,7 +15,7 @@ export interface FaultyCloudHarness extends CloudHarness {
   restore(): void;
   /** Returns the number of calls so far, including those that were cut off. */
   calls(): number;
-  /** Runs `act` before the provider responds to a call. 1 is the next call. */
+  /** Runs `action` before the provider responds to a call. 1 is the next call. */
   atCall(call: number, act: () => void): void;
   /** Returns the billable resources that remain, according to the provider. */
   leftovers(): Promise<readonly string[]>;

@@ -11,10 +11,7 @@ export type Rows = readonly (readonly string[])[];
 
 /** The sample of each content type, from which its variants are generated. */
 export interface Samples {
-  /**
-   * Text with
-   *  line endings, including a final one.
-   */
+  /** Text with LF line endings, including a final one. */
   readonly text: string;
   readonly csv: Rows;
   readonly workbook: Rows;

@@ -38,8 +38,8 @@ function damaged(rng: Rng, bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Runs `isRead` on corrupted inputs; it throws on a violation. Accepted and rejected inputs must both be common, or the
- * corruption tests nothing.
+ * Runs `isAccepted` on corrupted inputs; it throws on a violation. Accepted and rejected inputs must both be common, or
+ * the corruption tests nothing.
  */
 function fuzz(corpus: readonly Uint8Array[], isRead: (bytes: Uint8Array, rng: Rng) => boolean): void {
   const rng = createRng(seed);

@@ -24,7 +24,10 @@ function targetOf(world: SimWorld, fault: FaultSpec): SimNode {
   return acting ?? world.nodes[Math.floor(fault.atMs) % world.nodes.length]!;
 }
 
-/** Blocks every (from, to) pair that `isCut` selects, and closes their connections after a delay. Reverted after the fault's duration. */
+/**
+ * Blocks every (from, to) pair that `shouldBlock` selects, and closes their connections after a delay. Reverted after
+ * the fault's duration.
+ */
 function cut(world: SimWorld, fault: FaultSpec, isCut: (from: SimNode, to: SimNode) => boolean): void {
   const { network, nodes, eventQueue, random } = world;
   const pairs: (readonly [SimNode, SimNode])[] = [];

@@ -2,8 +2,8 @@
 // with jitter) on throttling, server errors and network errors.
 //
 // Every action is idempotent (through a client token or a group name, or because it deletes) except AllocateAddress.
-// Callers pass `isOnce` for it, so it is retried only if EC2 certainly did nothing. Slow calls are reported to the
-// user. A region that has not responded for minutes gets one attempt per call, so that repeated calls fail fast.
+// Callers pass `isNonIdempotent` for it, so it is retried only if EC2 certainly did nothing. Slow calls are reported to
+// the user. A region that has not responded for minutes gets one attempt per call, so that repeated calls fail fast.
 
 import { exponentialBackoff } from '../../../node/base/backoff.ts';
 import { limitConcurrency } from '../../../node/base/concurrency-limit.ts';

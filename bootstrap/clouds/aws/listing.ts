@@ -17,7 +17,7 @@ export function runTagFilters(runId: string | null): readonly Ec2Filter[] {
   return runId === null ? [{ Name: 'tag-key', Values: [TAG_KEYS.run] }] : [{ Name: `tag:${TAG_KEYS.run}`, Values: [runId] }];
 }
 
-/** Returns the run's tags, plus a Name tag for the console. */
+/** Returns the run's tags, plus a Name tag for the AWS console. */
 export function ec2TagsOf({ runId, orderId, expiresWallMs }: CloudLaunchRequest): readonly Ec2Tag[] {
   return [
     { Key: 'Name', Value: `quilt ${runId} ${orderId}` },

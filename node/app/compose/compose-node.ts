@@ -38,7 +38,10 @@ import { entryPaths } from '../entry-paths.ts';
 import { summaryText } from '../run-report.ts';
 import { openNodeStore, tryInFolder } from './node-store.ts';
 
-/** Time that a patient node waits without a coordinator, such as a laptop that lost its network or a machine being migrated. */
+/**
+ * Time without a coordinator after which a node with `waitsLongerForCoordinator` exits. It covers a laptop that lost
+ * its network or a machine being migrated.
+ */
 const ALONE_MS_MAX = 60_000;
 
 /** Up to this many nodes, a seed that is the only voter (and so holds no lease) skips the statistics thread and its startup time. */
@@ -97,7 +100,7 @@ export interface ComposedNode {
   readonly exited: Promise<NodeExit>;
 }
 
-/** Capabilities report the installed memory, because the amount that other processes leave free is unknown here. */
+/** Converts the installed memory for the node's capabilities. Free memory is not reported, because it depends on other processes. */
 const BYTES_PER_MB = 1024 * 1024;
 
 /** Counts the starts with this folder, so that peers can distinguish a restarted node's hello from its old one. */

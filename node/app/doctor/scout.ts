@@ -72,7 +72,7 @@ export async function doctorScout(path: string | undefined, isJson: boolean): Pr
   const faults = await examineFaults(path === undefined ? null : allow.faults);
   const broken = faults.filter(({ isAllowed, lacks }) => allow.faults !== 'all' && isAllowed && lacks !== null).map(({ type }) => type);
   if (broken.length > 0) finish('internalFault');
-  const report = { ready: broken.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // released wording
+  const report = { ready: broken.length === 0, labels, meters, complaints: errors, seriesCount, faults }; // The JSON key `complaints` is kept for compatibility with earlier releases.
   if (isJson) return out(JSON.stringify(report, null, 2));
 
   if (path !== undefined) for (const line of [...scoutHostLines(host.value), '']) print(line);

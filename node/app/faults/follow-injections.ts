@@ -27,7 +27,7 @@ export interface FollowOptions {
   readonly isHealing?: boolean;
 }
 
-/** Returns the last known state of the injections. `unknown` is the reason why their outcome is unknown, or null. */
+/** Returns the last known state of the injections. `unknownReason` is the reason why their outcome is unknown, or null. */
 export async function followInjections(
   target: ControlTarget,
   options: FollowOptions,

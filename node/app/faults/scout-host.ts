@@ -31,7 +31,7 @@ function labelProblems(labels: Labels): Problem[] {
   });
 }
 
-/** Returns the scout file with all its labels. `given` overrides the file's labels, and `host` is the default host label. */
+/** Returns the scout file with all its labels. `overrides` replace the file's labels, and `host` is the default host label. */
 export function readScoutHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
   // Uses the file names, so that a scout loads no fault type until it needs one.
   const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));

@@ -93,7 +93,7 @@ function checkAccountVariables(type: CloudType, { account = {} }: LaunchEnvironm
   ];
 }
 
-/** Reports the problems of all providers together. `where` comes from the launch record whose instances are being looked up. */
+/** Reports the problems of all providers together. `launchEnvironment` comes from the launch record whose instances are being looked up. */
 export async function openClouds(names: readonly string[], where: LaunchEnvironment = {}): Promise<Result<OpenClouds>> {
   enableProviderProxies();
   const types = new Map<string, CloudType>();

@@ -56,7 +56,7 @@ type Table = ReturnType<typeof runFlags>;
 type RunFlagValues = { readonly [Name in keyof Table]: Table[Name] extends Flag<infer Value> ? Value : never };
 export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags {}
 
-/** `about` overrides the descriptions of individual flags for this command. */
+/** `descriptions` overrides the descriptions of individual flags for this command. */
 export function addRunFlags(command: Command, about: { readonly [Name in keyof Table]?: string } = {}): Command {
   for (const [name, { option }] of Object.entries(runFlags())) {
     option.description = about[name as keyof Table] ?? option.description;

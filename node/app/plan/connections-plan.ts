@@ -15,7 +15,7 @@ export interface PortDemand {
   readonly target: string;
   /** Ports needed on one machine. */
   readonly needed: number;
-  /** Ports available. Infinity (null in JSON) means unlimited. */
+  /** Ports available. Infinity (null in JSON) means unlimited. The name is part of the output of `plan --json`. */
   readonly there: number;
   readonly addresses: number;
   /** Whether the connections can use additional source addresses. */

@@ -52,7 +52,7 @@ function seedOf(folder: string): string | null {
   return /^seed: *(\d+)\s*(#|$)/m.exec(text)?.[1] ?? (/\bseed["']?\s*:/.test(text) ? 'as set in the scenario' : '1, the default');
 }
 
-/** Returns the values of -e variables with secret-like names. `where` is a run folder or the summary in one. */
+/** Returns the values of -e variables with secret-like names. `path` is a run folder or the summary in one. */
 export const secretsOf = (where: string): string[] =>
   secretValuesOf((readStartRecord(where) ?? readStartRecord(dirname(where)))?.variables ?? {});
 

@@ -18,7 +18,7 @@ const startedSchema = z.strictObject({
   variables: z.record(text, text),
   /** Node count of a local swarm, or 0 for a launch. */
   nodes: z.number().int().min(0),
-  /** Simulator builds (`--with`) that the scenario may need. */
+  /** The `--with` folders that the scenario may need. */
   with: z.array(text),
   /** The instances of a launch, as given in `--on` or `--mix`. */
   on: z.array(text),

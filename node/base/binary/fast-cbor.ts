@@ -23,7 +23,7 @@ interface Label {
   /** Shared by all rows with this label. */
   readonly texts: readonly string[];
 }
-/** Interned labels, cached like `texts`. */
+/** Interned labels, cached like `internedTexts`. */
 const labels = new Array<Label | undefined>(16_384).fill(undefined);
 const LABEL_BYTES_MAX = 512;
 const WORD_BYTES = 4;

@@ -1,5 +1,5 @@
-// `quilt-swarm bundle`: packs the build, the Node runtime and any simulator builds for machines without quilt-swarm,
-// and prints the archive's hash. `launch` packs automatically; this command is for object stores, images and manually
+// `quilt-swarm bundle`: packs the build, the Node runtime and any --with folders for machines without quilt-swarm, and
+// prints the archive's hash. `launch` packs automatically; this command is for object stores, images and manually
 // prepared machines.
 
 import { spawnSync } from 'node:child_process';

@@ -1,7 +1,8 @@
 // `quilt-swarm doctor`: checks this machine's prerequisites and shows the impact of each missing one. `--install`
 // installs missing Debian packages if it can (as root, with apt-get) and otherwise lists them. `--cloud` checks a
-// provider instead (clouds.ts), `--scout` a host under test (scout.ts) and `--source` metric sources
-// (sources.ts); `--artifacts` also checks an artifact store.
+// provider instead (app/doctor/clouds.ts), `--scout` a host under test (app/doctor/scout.ts) and `--source` metric
+// sources (app/report/sources.ts); `--artifacts` also checks an artifact store. `--permissions` is stored as `rights`,
+// its older name (app/options/flag-aliases.ts).
 //
 // Exit codes: 0 if only optional components are missing, 1 if a required one is broken, 104 if the store does not work.
 

@@ -68,7 +68,7 @@ interface CheckedRun extends LocalRun {
 
 /** Extra validity of the ticket beyond the run's time limit. */
 const TICKET_SLACK_MS = 600_000;
-/** Time that nodes get to exit, twice over, before they are killed. */
+/** Time that nodes get to exit, after "stop now" and again after the run, before they are forced to. */
 const END_MS_MAX = 5_000;
 /** Nodes on a single machine need not be reachable from outside. */
 const LISTEN = '/ip4/127.0.0.1/tcp/0';

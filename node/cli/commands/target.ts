@@ -17,7 +17,7 @@ const options = TARGET_FIELDS.map((field) => {
   return { key: field.key, option };
 });
 
-/** `first` resolves at the first signal or, if requested, when standard input closes. `again` resolves at the next. */
+/** `first` resolves at the first signal or, if requested, when standard input closes. `second` resolves at the next. */
 function stopSignals(isWithParent: boolean): { first: Promise<void>; again: Promise<void> } {
   const first = Promise.withResolvers<void>();
   const again = Promise.withResolvers<void>();

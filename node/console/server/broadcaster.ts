@@ -24,7 +24,7 @@ export interface Broadcaster {
 const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
   JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
 
-/** `away` returns the message for an unreachable swarm, or null if the swarm responds. */
+/** `unreachableMessage` returns the message for an unreachable swarm, or null if the swarm responds. */
 export function createBroadcaster(known: RunCache, events: EventFeed, away: () => LiveMessage | null): Broadcaster {
   /** A watcher is 'whole' until it has received the full timeline. */
   const watchers = new Map<Watcher, 'whole' | 'new'>();

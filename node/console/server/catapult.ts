@@ -131,7 +131,7 @@ export function createCatapult(folder: string): Catapult {
     return ok((await planOnInstances({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
   };
 
-  /** `all` is the command name followed by its arguments. */
+  /** `argv` is the command name followed by its arguments. */
   const begin = async (request: StartRequest, all: readonly string[], beyond?: ExtraLaunchOptions): Promise<Result<ActionResponse>> => {
     if (run.isRunning()) return fail(BUSY);
     const checked = await preflight(request, beyond);

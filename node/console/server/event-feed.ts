@@ -27,7 +27,7 @@ const T0_TOLERANCE_MS = 500;
 
 export function createEventFeed(): EventFeed {
   const log = createEventLog();
-  /** The watchers that have all events up to `count`. */
+  /** The watchers that have all events up to `sentCount`. */
   const upToDate = new Set<Watcher>();
   let count = 0;
   let version = 0;

@@ -4,7 +4,7 @@
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-/** `nextLink` is a sentence that explains how to get a new link. */
+/** `newLinkHint` is a sentence that explains how to get a new link. */
 export const loginPage = (nextLink: string): string => `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"><title>Log in · quilt-swarm</title><link rel="icon" href="data:,"><link rel="stylesheet" href="/login.css"><script src="/login.js" defer></script></head>

@@ -40,7 +40,7 @@ interface Tables {
   readonly causes: object[];
 }
 
-/** Modifies `whole` in place, replacing its points from the first point of `part` on. Both must have the same step. */
+/** Modifies `cached` in place, replacing its points from the first point of `part` on. Both must have the same step. */
 export function mergeTimeline(whole: LiveTimeline, part: LiveTimeline): void {
   const { atMs, groups, metrics, overall, causes } = { overall: [], causes: [], ...whole.timeline } as unknown as Tables;
   Object.assign(whole.timeline, { overall, causes });

@@ -124,7 +124,7 @@ export function route<
   };
 }
 
-/** Validates one part of a request. `where` names the part and prefixes the field paths in problems. */
+/** Validates one part of a request. `partName` prefixes the field paths in problems. */
 function validate(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
   if (schema === undefined) return { ok: true, value: undefined };
   const parsed = schema.safeParse(value);

@@ -22,7 +22,7 @@ export interface RunList {
   /** The path of the run's folder. */
   folder(id: string): Result<string>;
   summary(id: string): Promise<Result<Summary>>;
-  /** By the second. */
+  /** Returns the per-second timeline of a run. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
   /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
   started(id: string): Result<{ readonly record: StartRecord; readonly text: string | null }>;

@@ -20,7 +20,7 @@ export interface Visitor {
 
 export interface Guards {
   readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
-  /** Checks the Host and Origin headers. `isChange` is true for modifying requests and WebSocket upgrades. */
+  /** Checks the Host and Origin headers. `isModifying` is true for modifying requests and WebSocket upgrades. */
   readonly isAllowedOrigin: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
   readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
   readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;

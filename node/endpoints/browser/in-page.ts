@@ -111,8 +111,8 @@ function watchJoin(window: PageWindow, connection: PagePeerConnection, guard: Gu
 /** Reports the connection's statistics every five seconds, and whenever the returned function is called. */
 function watchStreams(window: PageWindow, connection: PagePeerConnection, id: string): () => Promise<void> {
   const INTERVAL_MS = 5000;
-  // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for EAGER_MS after a
-  // track is added.
+  // There is no event for the first packet or frame, so the statistics are polled every POLL_MS for POLL_DURATION_MS
+  // after a track is added.
   const EAGER_MS = 10_000;
   const POLL_MS = 50;
   const clock = window.performance;

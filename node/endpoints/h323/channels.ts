@@ -70,7 +70,7 @@ export function createOffers(options: H323Options, streams: Required<CallStreamO
 /** Audio (or video, in a call without audio) is expected even if the peer has no channel open for it. Such a peer counts as silent. */
 const isRequired = (kind: MediaKind, { media }: H323Options): boolean => kind === (media.audio === false ? 'video' : 'audio');
 
-/** Returns the streams for the open channels. `before` is the previous result. */
+/** Returns the streams for the open channels. `previousStreams` is the previous result. */
 export function streamsForChannels(
   channels: readonly LogicalChannel[],
   before: readonly NegotiatedStream[],

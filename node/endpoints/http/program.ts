@@ -84,7 +84,7 @@ export function compileJourneyProgram(
 /** One endpoint's execution state in a journey program: the round counters of its loops. */
 export class JourneyCursor {
   readonly #rounds: number[] = [];
-  /** After `follow`: the `until` condition of a loop that ran out of rounds, or null. */
+  /** After `execute`: the `until` condition of a loop that ran out of rounds, or null. */
   unmet: JourneyCondition | null = null;
 
   /** Executes a control-flow instruction and returns the index of the next instruction. */

@@ -63,7 +63,7 @@ function check(options: SippOptions, facts: ValidationEnvironment): Problem[] {
   return problems;
 }
 
-/** `width` is the number of fields in the first injection file: undefined if there is no such file, null if it is unreadable. */
+/** `fieldCount` is the number of fields in the first injection file: undefined if there is no such file, null if it is unreadable. */
 function scenarioProblems({ scenario, inject }: SippOptions, width: number | null | undefined, facts: ValidationEnvironment): Problem[] {
   const problems = mediaProblems(scenario, facts, 'scenario');
   const bytes = facts.read(scenario);

@@ -52,7 +52,7 @@ export const visitMetrics: readonly MetricDeclaration[] = [
 ];
 
 export const createVisitSeries = (recorder: Recorder, fallback: string | null) => ({
-  /** `tookMs` is null if no response arrived. */
+  /** `durationMs` is null if no response arrived. */
   request(name: string, tookMs: number | null, hasFailed: boolean): void {
     if (tookMs !== null) recorder.trend('webrtc_req_duration', { name }).record(tookMs);
     recorder.rate('webrtc_req_failed', { name }).add(hasFailed);

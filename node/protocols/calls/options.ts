@@ -90,7 +90,7 @@ export interface CallBehavior<C extends Call> {
   readonly steps: readonly CallStep<C>[];
 }
 
-/** Compiles the call options. `compileOwn` compiles the steps passed to `stepsSchema`, and may be omitted if there are none. */
+/** Compiles the call options. `compileProtocolStep` compiles the steps passed to `stepsSchema`, and may be omitted if there are none. */
 export function compileCalls<C extends Call, Own extends object>(
   options: CallOptions & { readonly do: readonly (CommonStep | Own)[] },
   isCalling: boolean,

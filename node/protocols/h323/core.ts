@@ -28,7 +28,7 @@ export interface H323Core {
   callCount: number;
   nowMs(): number;
   count(kind: string): void;
-  /** Schedules `settle` for the end of the current processing. */
+  /** Schedules `flush` for the end of the current processing. */
   settleSoon(call: StackCall): void;
 }
 

@@ -64,7 +64,7 @@ export class Playback {
     return this.#positionS;
   }
 
-  /** Extends the buffer to `untilS`. `isAll` means that this is the end of the stream. */
+  /** Extends the buffer to `untilS`. `isEndOfStream` means that no media follows. */
   bufferUntil(untilS: number, isAll: boolean, nowMs: number): void {
     this.#advance(nowMs);
     this.#bufferedS = Math.max(this.#bufferedS, untilS);

@@ -46,7 +46,7 @@ export class RenditionTimeline {
   /** End sequence number of the last reload, if it was older than the current playlist. */
   #olderEnd = Number.POSITIVE_INFINITY;
 
-  /** `beside` is another rendition with which this timeline is aligned. */
+  /** `reference` is another rendition with which this timeline is aligned. */
   constructor(playlist: MediaPlaylist, loadedMs: number, beside: RenditionTimeline | null) {
     this.playlist = playlist;
     this.advancedMs = loadedMs;

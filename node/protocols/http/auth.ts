@@ -50,7 +50,7 @@ export class DigestAuthenticator {
     return { ...request, headers: [...others, 'authorization', formatCredentials(credentials)] };
   }
 
-  /** Handles a 401 and returns true if the request should be retried. `isSecond` means that credentials were just rejected. */
+  /** Handles a 401 and returns true if the request should be retried. `isRetry` means that credentials were just rejected. */
   handleChallenge(
     login: DigestLogin,
     response: HttpResponse,

@@ -184,7 +184,7 @@ export class HttpExchange implements HttpResponse {
     if (this.#isOpen) this.#abort('QUILT_CUT', CONNECTION_CUT.example);
   }
 
-  /** Records that the request is being sent. `carrier` can abort it. */
+  /** Records that the request is being sent. `transfer` can abort it. */
   sent(carrier: AbortableTransfer): void {
     if (!this.#isOpen) return carrier.abort(new Error('aborted before it was sent'));
     this.#carrier = carrier;

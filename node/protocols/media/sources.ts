@@ -125,7 +125,7 @@ export function videoScript(init: VideoInit): PacketScript {
   };
 }
 
-/** `wanted` is the frame's size on the wire. */
+/** `targetBytes` is the frame's size on the wire. */
 function framePayloads(init: VideoInit, frame: number, wanted: number): Uint8Array[] {
   const { codec, gop, packetBytesMax, isDecodable } = init;
   if (codec === 'H264' && isDecodable) {
@@ -149,7 +149,7 @@ function heightOf({ bitsPerSecond, framesPerSecond }: VideoInit): FrameHeight {
 
 const wireBytes = (payloads: readonly Uint8Array[]): number => payloads.reduce((sum, { length }) => sum + length + WIRE_OVERHEAD_BYTES, 0);
 
-/** Builds a frame of about `wanted` bytes on the wire. The first pass measures the header overhead, and the second subtracts it. */
+/** Builds a frame of about `targetBytes` on the wire. The first pass measures the header overhead, and the second subtracts it. */
 function fitFrame(wanted: number, packetsOf: (bytes: number) => Uint8Array[]): Uint8Array[] {
   const whole = Math.max(1, Math.round(wanted));
   const headers = wireBytes(packetsOf(whole)) - whole;

@@ -18,7 +18,7 @@ export const bitrateSchema = z
 export type AudioCodec = 'PCMU' | 'PCMA' | 'opus' | 'G722' | 'G7221' | 'G729';
 export type VideoCodec = 'VP8' | 'H264' | 'H263';
 
-/** `others` lists the codecs that the protocol supports besides PCMU. */
+/** `extraCodecs` lists the codecs that the protocol supports besides PCMU. */
 export const audioSchemaOf = (others: readonly AudioCodec[]) =>
   z.union([
     z.literal(false).describe('No audio.'),

@@ -46,7 +46,7 @@ export class SipAnsweringCall extends BaseSipCall implements IncomingCallFace {
   /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
   #byeReason: string | null = null;
 
-  /** `dialogOf` is a function, because the dialog needs the call's `localTag`. */
+  /** `createDialog` is a function, because the dialog needs the call's `localTag`. */
   constructor(
     identity: AgentIdentity,
     request: SipRequest,

@@ -65,7 +65,7 @@ export class SipDialingCall extends BaseSipCall implements OutgoingCallFace, Sip
     this.#invite = this.#newInvite(1);
   }
 
-  /** Sends the INVITE. If `hasRoom` is false, the call fails with 'overload' instead. */
+  /** Sends the INVITE. If `hasCapacity` is false, the call fails with 'overload' instead. */
   start(hasRoom: boolean): void {
     if (hasRoom) this.#send();
     else this.#failSoon('overload', 'too many calls');

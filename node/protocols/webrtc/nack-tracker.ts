@@ -72,7 +72,7 @@ export class NackTracker {
     this.highest = sequence;
   }
 
-  /** Returns the sequence numbers to NACK now, for the first time or `againMs` after the previous NACK. */
+  /** Returns the sequence numbers to NACK now, for the first time or `retryIntervalMs` after the previous NACK. */
   dueNacks(nowMs: number, againMs: number): number[] {
     const sequences: number[] = [];
     for (const [sequence, missing] of this.#missing) {

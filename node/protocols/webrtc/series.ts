@@ -56,7 +56,7 @@ export function createPeerSeries(recorder: Recorder) {
 export type PeerSeries = ReturnType<typeof createPeerSeries>;
 export type PeerKindSeries = ReturnType<typeof createKindSeries>;
 
-/** Adds `some` true samples out of `all` to a rate. */
+/** Adds `trueCount` true samples out of `totalCount` to a rate. */
 export function addRatio(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
   if (some > 0) rate.add(true, some);
   if (all > some) rate.add(false, all - some);

@@ -38,7 +38,7 @@ export class VideoPlayback {
   #next = -1;
   #timestamp = 0;
   #isInFrame = false;
-  /** NaN before the first frame. `#paceMs` is NaN before the second. */
+  /** NaN before the first frame. `#frameIntervalMs` is NaN before the second. */
   #shownMs = Number.NaN;
   #shownTimestamp = 0;
   #paceMs = Number.NaN;

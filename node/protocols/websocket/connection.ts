@@ -138,7 +138,7 @@ export function statusFailure(
 
 export const CLOSED_EARLY: ConnectFailure = { side: 'target', cause: 'reset', example: 'closed during the handshake' };
 
-/** `why` is the reason given by the target or the operating system. */
+/** `reason` is given by the target or the operating system. */
 export function closedByTarget(host: string, code: number, why: string): WebSocketClose {
   const what = code === 1006 ? 'connection lost without a close frame' : `closed by the target with code ${code}`;
   return { code, example: `at ${host}: ${what}${why === '' ? '' : ` (${why})`}`, fields: { address: host } };

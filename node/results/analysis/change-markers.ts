@@ -69,7 +69,7 @@ export const eventMarkers = (events: ChangeDetectionInput['events']): Marker[] =
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
 
-/** `blurMs` is the uncertainty of `atMs`. An event after the change counts as three times as far away. */
+/** `uncertaintyMs` is the uncertainty of `atMs`. An event after the change counts as three times as far away. */
 export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
   const distance = (marker: Marker): number =>
     Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_FARTHER_MS : 0);

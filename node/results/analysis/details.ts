@@ -115,7 +115,7 @@ export function generatorSeriesOf(
   });
 }
 
-/** Sorts the items and groups them into clusters in which neighbors are at most `apart` from each other. */
+/** Sorts the items and groups them into clusters in which neighbors are at most `gapMax` from each other. */
 export function clustersOf<T>(
   items: readonly T[],
   positionOf: (item: T) => number,

@@ -85,6 +85,6 @@ export const percentilePointsOf = ({ min, p50, p90, p95, p99, max, low }: Extrac
 
 const RANKS = [0, 1, 3, 5, 7, 10, 25, 45, 50, 55, 75, 88, 90, 92, 94, 95, 96, 98, 98.7, 99, 99.3, 99.7, 99.9, 100];
 
-/** Returns percentiles that are dense around the commonly used ones, plus those in `asked`. */
+/** Returns percentiles that are dense around the commonly used ones, plus those in `requested`. */
 export const histogramPoints = (histogram: Histogram, ...requested: readonly number[]): PercentilePoints =>
   [...RANKS, ...requested].sort((left, right) => left - right).map((rank) => [rank, valueAtPercentile(histogram, rank)]);

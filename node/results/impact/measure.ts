@@ -129,7 +129,7 @@ function cascadeIn({ aggregate, moments, stepMs }: Run, { watch, watched }: Obse
 /** Windows have a resolution of one second. */
 const wholeSeconds = (ms: number): number => Math.round(ms / 1000) * 1000;
 
-/** `overMs` is the time at which the fault was healed and the target had recovered. */
+/** `recoveredMs` is the time at which the fault was healed and the target had recovered. */
 function impactOf(run: Run, seen: Observation, overMs: number): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
   const { watch, watched, findings, outcome } = seen;
   const { groups, regions, moments } = run;

@@ -36,7 +36,7 @@ export interface SignalSample {
 
 export interface NormalRangeRule {
   readonly worse: 'more' | 'less';
-  /** The minimum width is the greater of `least` and the fraction `leastShare` of the usual value. */
+  /** The minimum width is the greater of `widthMin` and the fraction `widthFractionMin` of the usual value. */
   readonly least: number;
   readonly leastShare: number;
   /** A single sample counts as damage at this many widths from the usual value. */

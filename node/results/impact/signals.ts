@@ -115,7 +115,7 @@ const quotient =
     return found === null || found.total === 0 ? null : { value: found.pass / found.total / per, isThin: found.total < SAMPLES_ENOUGH };
   };
 
-/** Returns the sources for drops and errors. A point without errors counts only if one of `signs` shows activity. */
+/** Returns the sources for drops and errors. A point without errors counts only if one of `activityKeys` shows activity. */
 function failureSources(scope: string, errors: readonly string[], signs: readonly string[]): Source[] {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
   const readErrors: Read = (point) => {

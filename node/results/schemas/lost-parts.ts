@@ -1,5 +1,6 @@
-// Taint reasons for a second whose data is partly lost: a worker died since its last delta, or a node died before it
-// closed its window. The next window includes the reason among its taints. These strings are part of the wire format.
+// Taint reasons for a window whose data is partly lost: a worker died since its last delta, or a node restarted before
+// it closed its window. The next window includes the reason among its taints. These strings are part of the wire
+// format.
 
 export const LOST_PART = { worker: 'worker died', node: 'node restarted' } as const;
 

@@ -1,7 +1,7 @@
 // Records an event when a threshold is breached and when it is met again. The coordinator evaluates thresholds once a
-// second. A breach begins with the first failed evaluation and ends once the threshold has been met for MET_MS without
-// interruption, so that a value near its limit produces one band instead of many. The effect of thresholds on the run
-// is in lifecycle.ts and verdict.ts.
+// second. A breach begins with the first failed evaluation and ends once the threshold has been met for MET_DELAY_MS
+// without interruption, so that a value near its limit produces one band instead of many. The effect of thresholds on
+// the run is in lifecycle.ts and verdict.ts.
 
 import { formatMeasured } from '../../stats/units.ts';
 import type { Note } from '../aggregate/notes.ts';

@@ -17,7 +17,10 @@ export interface MissingLoad {
   readonly endpoints: number;
 }
 
-/** Time uncertainty of the levels. Each node reports them once a second at its own moment, in the next window that closes. */
+/**
+ * Time uncertainty of the reported endpoint counts. Each node reports them once a second at its own moment, in the next
+ * window that closes.
+ */
 const UNCERTAINTY_MS = 2000;
 /** Fraction of the planned load. Less than this can be caused by the drift between the nodes' clocks in one second. */
 const MISSING_RATIO_MIN = 0.01;
@@ -30,7 +33,7 @@ interface Second {
   readonly missing: number;
 }
 
-/** Omits groups without missing load and the `excused` periods. The result is empty if the plan by group is unknown. */
+/** Omits groups without missing load and the periods in `excludedSpans`. The result is empty if the plan by group is unknown. */
 export function missingLoad(
   { timeline }: Pick<Aggregate, 'timeline'>,
   { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,

@@ -1,5 +1,5 @@
 // Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
-// log, the plan and the scenario. Evaluation and rendering are in report/.
+// log, the plan and the scenario. Evaluation and rendering are in node/results.
 
 import { secretValuesOf } from '../../base/secrets.ts';
 import { canRun } from '../../core/assign.ts';

@@ -79,7 +79,7 @@ export type FromHost =
 
 /**
  * Returns a function that posts to the other thread. Waking a thread costs more than processing a window, so replica
- * messages are batched until `later` fires. Any other message flushes the batch immediately.
+ * messages are batched until `scheduleFlush` fires. Any other message flushes the batch immediately.
  */
 export function createPoster<Message extends ToHost | FromHost>(
   port: MessagePort | Worker,

@@ -303,7 +303,10 @@ export class Statistics {
     );
   }
 
-  /** Writes a report from this node's counted windows and `stored`, for a run that ended without a coordinator's report. */
+  /**
+   * Writes a report from this node's counted windows and those of `loadStoredWindows`, for a run that ended without a
+   * coordinator's report.
+   */
   async evaluateRunAlone(
     input: Pick<EvaluationInput, 'reason' | 'message' | 'sealedExit'>,
     stored: () => Promise<readonly WindowGroup[]>,

@@ -135,7 +135,7 @@ class RowReader {
     return this.#blankAt(end - 3) === 3 ? 3 : 0;
   }
 
-  /** Returns the byte length of the whitespace character at `at`, including those in ODD_EDGES, or 0 if there is none. */
+  /** Returns the byte length of the whitespace character at `at`, including those in INVISIBLE_EDGES, or 0 if there is none. */
   #blankAt(at: number): number {
     const bytes = this.#bytes;
     const first = bytes[at];

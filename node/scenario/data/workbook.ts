@@ -301,7 +301,7 @@ function sheetsOf(parts: Readonly<Record<string, Uint8Array>>): { sheets: SheetP
   return { sheets, isFrom1904 };
 }
 
-/** `wanted` is the name of the sheet. It defaults to the first visible one. */
+/** `sheetName` defaults to the first visible sheet. */
 export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workbook> {
   const problem = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_DATA', line: 1, message, hint });
   try {

@@ -237,7 +237,7 @@ export function curlAt(words: readonly string[]): number | null {
   return at < 0 || at > 4 ? null : at;
 }
 
-/** `given` holds the arguments after `curl`. */
+/** `args` holds the arguments after `curl`. */
 export function readCurl(given: readonly string[]): Result<readonly CurlCommand[]> {
   const commands: CurlCommand[] = [];
   let command = new CurlOptions();

@@ -13,7 +13,10 @@ const THINK_MS_MAX = 60_000;
 
 const rounded = (ms: number): number => (ms < 10_000 ? Math.max(500, Math.round(ms / 500) * 500) : Math.round(ms / 1000) * 1000);
 
-/** Returns the think time after each of `entries`. `all` must be sorted by start time. The last think time is the mean of the others. */
+/**
+ * Returns the think time after each of `entries`. `allEntries` must be sorted by start time. The last think time is the
+ * mean of the others.
+ */
 export function thinkTimes(entries: readonly HarEntry[], all: readonly HarEntry[]): readonly number[] {
   const thinks: number[] = [];
   let busyUntilMs = Number.NEGATIVE_INFINITY;

@@ -184,7 +184,7 @@ function idempotencyNotes(requests: readonly SentRequest[]): string[] {
     : [`not imported: ${name}, because the server would process the request once and then only replay its response`];
 }
 
-/** `given` holds the variables that had no value in the recording. */
+/** `declared` holds the variables that had no value in the recording. */
 function secretNotes({ variables }: ValueCorrelator, given: RequestRecording['variables'] = {}): string[] {
   const names = [...variables.keys()].filter((name) => !Object.hasOwn(given, name));
   if (names.length === 0) return [];

@@ -23,7 +23,7 @@ export function withComment(value: string | number, comment: string): Node {
   return node;
 }
 
-/** `opening` holds the comment lines at the top of the file. */
+/** `headerComments` are written at the top of the file. */
 export function yamlText(tree: object, opening: readonly string[]): string {
   // Otherwise a repeated object would become an anchor and an alias.
   const document = new Document(tree, { aliasDuplicateObjects: false });

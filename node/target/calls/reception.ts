@@ -29,7 +29,7 @@ export interface Reception {
   lastReportAtMs: number;
 }
 
-/** A larger jump means that the source has restarted (RFC 3550, A.1: MAX_DROPOUT). */
+/** A larger jump means that the source has restarted (RFC 3550, A.1). */
 const JUMP_MAX = 3000;
 
 function start(reception: Reception, ssrc: number, sequence: number): void {

@@ -31,7 +31,7 @@ function formatsOf(channel: LogicalChannel | undefined): Map<number, StreamForma
   return formats;
 }
 
-/** A stream whose channels are closed keeps its previous address, `before`, so that it keeps its port. */
+/** A stream whose channels are closed keeps `previousRemote`, so that it keeps its port. */
 export function streamPlanOf(kind: ChannelKind, channels: readonly LogicalChannel[], before: StreamPlan['remote']): StreamPlan {
   const sent = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
   const received = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');

@@ -45,8 +45,8 @@ function rejectedLine(media: MediaDescription): BridgeMediaLine {
 }
 
 /**
- * Combines the peer's line with our codec choice. `before` is the stream's previous plan, whose address is kept for an
- * RFC 2543 hold (c=0.0.0.0).
+ * Combines the peer's line with our codec choice. `previous` is the stream's previous plan, whose address is kept for
+ * an RFC 2543 hold (c=0.0.0.0).
  */
 function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
   const direction = MIRRORED[remote.direction];
@@ -63,7 +63,7 @@ function negotiate(kind: 'audio' | 'video', remote: MediaDescription, codec: Sdp
 }
 
 /**
- * Answers an offer line by line. `before` holds the plans of the existing streams in a re-INVITE. If all lines are
+ * Answers an offer line by line. `previous` holds the plans of the existing streams in a re-INVITE. If all lines are
  * rejected, the caller responds with 488.
  */
 export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): BridgeMediaLine[] {
@@ -105,7 +105,7 @@ export function bridgeOfferLine(): BridgeMediaLine {
   return { plan, media };
 }
 
-/** Applies the answer to one line of our offer. Returns null if the line was declined. `before` is the stream's previous plan. */
+/** Applies the answer to one line of our offer. Returns null if the line was declined. `previous` is the stream's previous plan. */
 export function applyAnswerToLine(offered: MediaDescription, remote: MediaDescription, before: StreamPlan | null): StreamPlan | null {
   const { kind } = remote;
   if (kind !== offered.kind || !isServed(kind) || remote.port === 0 || isIP(remote.host) === 0) return null;

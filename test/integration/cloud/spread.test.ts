@@ -53,7 +53,10 @@ interface Front {
   close(): void;
 }
 
-/** Starts a proxy to the seed. `mayGive` is checked before each block is served, and `onGiven` is called once the client has all of it. */
+/**
+ * Starts a proxy to the seed. `mayServe` is checked before each block is served, and `onDelivered` is called once the
+ * client has all of it.
+ */
 async function startFront(mayGive: () => boolean, onGiven: (front: Front) => void): Promise<Front> {
   const given = new Set<string>();
   const reports = new Map<string, number>();
@@ -202,7 +205,8 @@ describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution
 
   it('completes if an instance is killed halfway', async () => {
     await startSeed(5);
-    // The victim gets only half of the blocks. The others know it as a peer, and start with its blocks.
+    // The instance that will be killed gets only half of the blocks. The others know it as a peer, and start with its
+    // blocks.
     const half = await startFront(
       () => half.given.size < BLOCKS / 2,
       () => {},

@@ -11,7 +11,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Accepts every handshake, and then passes the connection to `after`. */
+/** Accepts every handshake, and then passes the connection to `onUpgraded`. */
 async function serve(after: (socket: Socket, path: string) => void): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => {});

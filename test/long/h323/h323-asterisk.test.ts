@@ -1,4 +1,4 @@
-// Tests the h323 endpoint type and the embedded target against an independent stack, that of Asterisk. Every pair of
+// Tests the h323 endpoint type and the test target against an independent stack, that of Asterisk. Every combination of
 // procedures is tested in both directions, and verified by the PIN that Asterisk reads and by the echo. DTMF is sent
 // over H.245, because this Asterisk does not read RFC 4733 in H.323 calls, not even its own.
 

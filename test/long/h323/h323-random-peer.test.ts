@@ -33,7 +33,7 @@ const CODEC_PATHS = [
   ['videoData', 'extendedVideoCapability', 'videoCapabilityExtension'],
 ];
 
-/** `fitting` returns plausible values for a field, one of which is usually chosen. */
+/** `plausibleValues` returns candidate values for a field, one of which is usually chosen. */
 function draw<Value>(
   rng: Rng,
   type: AsnType<Value>,

@@ -13,7 +13,7 @@ import { createOpenStackHarness } from './openstack-harness.ts';
 const never = new AbortController().signal;
 const decoded = (base64: unknown): string => Buffer.from(String(base64), 'base64').toString();
 
-/** Values for `--on`. The provider names match the keys of `RECEIVED`. */
+/** Values for `--on`. The provider names match the keys of `USER_DATA_READERS`. */
 export const CLOUD_INIT_LAUNCHES = ['aws:us-east-1:c7i.large=1', 'gce:us-central1:e2-standard-2=1', 'openstack:RegionOne:m1.small=1'];
 
 const RECEIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | undefined>>> = {

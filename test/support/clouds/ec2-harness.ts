@@ -34,7 +34,7 @@ export interface Ec2Harness extends FaultyCloudHarness {
 
 type Variables = Readonly<Record<string, string>>;
 
-/** `more` contains additional environment variables. */
+/** `extraVariables` are added to the environment. */
 export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponents {
   const values: Variables = {
     AWS_ENDPOINT_URL_EC2: fake.url,

@@ -28,7 +28,7 @@ function completeGroup(part: Mapping, heading: string, length = '10s'): Mapping 
   return { type, load, behavior: TYPES[type], ...part };
 }
 
-/** Returns `given` itself if it is already a complete scenario. */
+/** Returns `fragment` itself if it is already a complete scenario. */
 export function completeScenario(given: Mapping, heading: string): Mapping {
   if (given.name !== undefined && given.groups !== undefined) return given;
   const sections = Object.keys(keysOf(scenarioSchema) ?? {});

@@ -86,7 +86,7 @@ export async function openNetworkHarness() {
   const state = (): string => here.run(['sh', '-c', 'nft --handle list ruleset && tc -details qdisc show && ip -brief link']);
   const perform = (step: object): string => here.run((step as HostCommand).run, (step as HostCommand).input);
 
-  /** Runs `look` while the fault is injected. Throws the error messages if the fault is rejected. */
+  /** Runs `check` while the fault is injected. Throws the error messages if the fault is rejected. */
   async function during<Options>(
     type: HostFaultType<Options>,
     written: unknown,

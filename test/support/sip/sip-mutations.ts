@@ -55,7 +55,7 @@ function spliced(bytes: Buffer, from: number, to: number, middle: Uint8Array): B
 const randomBytes = (rng: Rng, length: number): Buffer => Buffer.from(Array.from({ length }, () => rng.below(256)));
 const randomOffset = (bytes: Buffer, rng: Rng): number => rng.below(bytes.length + 1);
 
-/** Picks a random range of at most `most` bytes. */
+/** Picks a random range of at most `lengthMax` bytes. */
 function part(bytes: Buffer, rng: Rng, most: number): readonly [number, number] {
   const from = randomOffset(bytes, rng);
   return [from, Math.min(bytes.length, from + rng.below(most + 1))];

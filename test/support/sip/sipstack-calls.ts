@@ -28,7 +28,7 @@ export interface Scene {
   send(text: string, source?: 'peer' | 'stranger'): void;
   request(method: string, parts?: RequestParts): string;
   reply(request: string, status: number, parts?: ReplyParts): void;
-  /** Returns the stack's most recent message whose summary starts with `start`, such as 'INVITE' or '200 INVITE'. */
+  /** Returns the stack's most recent message whose summary starts with `prefix`, such as 'INVITE' or '200 INVITE'. */
   lastSent(start: string): string;
   /** Called with each message that the stack sends, so that the peer can respond automatically. */
   onSent: (text: string) => void;

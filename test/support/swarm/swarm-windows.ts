@@ -15,7 +15,7 @@ export const framed = (node: string, window: Window): NodeWindow => ({
   frame: { number: window.number, payload: encodeWindow(window) },
 });
 
-/** `variant` selects the values of the rows that a sketch cannot describe. */
+/** `variant` selects the values of the rows that `spec` cannot describe. */
 export function fullWindow(sketch: WindowSpec, variant: number): Window {
   const window = makeWindow(sketch);
   const tags = { group: 'viewers' };

@@ -26,7 +26,7 @@ function elementsOf(message: Message): number {
   return Object.keys(message.type === 'have' ? message.have : message.type === 'want' ? message.after : {}).length;
 }
 
-/** `reach` returns the initial peers of a node. Further connections result from its own dialing. */
+/** `initialPeersOf` returns the initial peers of a node. Further connections result from its own dialing. */
 export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, reach: (node: NodeId) => readonly NodeId[]): SyncNet {
   const states = new Map<NodeId, NodeState>();
   const sent = new Map<NodeId, number>();

@@ -20,7 +20,7 @@ export interface WorkerHarness {
   readonly host: WorkerHost;
   readonly sent: FromWorker[];
   readonly shards: readonly Shard[];
-  /** Waits until the worker has sent a message for which `is` holds, and returns it. */
+  /** Waits until the worker has sent a message that satisfies `predicate`, and returns it. */
   readonly waitForMessage: <T extends FromWorker['type']>(
     type: T,
     is?: (message: Extract<FromWorker, { type: T }>) => boolean,

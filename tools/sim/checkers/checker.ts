@@ -1,5 +1,5 @@
 // The checker interface: hooks that the simulator calls as events happen, each of which can report a violation of its
-// guarantee (P1 to P8). Checkers rely on their own observations (ghost state and true time), not on a node's view of
+// guarantee (P1 to P7). Checkers rely on their own observations (ghost state and true time), not on a node's view of
 // itself.
 
 import type { Effects, NodeEvent, StartEffect } from '../../../node/core/events.ts';

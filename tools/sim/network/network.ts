@@ -111,8 +111,8 @@ export function sendMessage(world: SimWorld, from: SimNode, to: NodeId, message:
 }
 
 /**
- * Sends `bytes` on a direct stream. `arrive` runs in the receiver's event loop. It does not run if the message is lost,
- * and runs twice if it is duplicated.
+ * Sends `bytes` on a direct stream. `onArrival` runs in the receiver's event loop. It does not run if the message is
+ * lost, and runs twice if it is duplicated.
  */
 export function transmit(
   world: SimWorld,

@@ -26,7 +26,7 @@ interface Loaded<T> {
   readonly error: unknown;
 }
 
-/** Loads a value. A change of `key` clears and reloads it; a change of `fresh` reloads it while the old value stays visible. */
+/** Loads a value. A change of `key` clears and reloads it; a change of `refreshKey` reloads it while the old value stays visible. */
 function useLoaded<T>(key: string, load: () => Promise<T>, fresh = ''): Loaded<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ value: null, error: null });
   // The key identifies the requested value.

@@ -7,7 +7,7 @@ const columnsOf = (line: string): string[] => line.trim().split(/\s+/);
 const linesOf = (text: string): string[] => text.split('\n').filter((line) => line !== '');
 const sumAt = (row: readonly string[], ...columns: number[]): number => sum(columns.map((column) => Number(row[column])));
 
-/** Returns the number after `start` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
+/** Returns the number after `prefix` in the line that begins with it, such as 'MemTotal:' or 'pswpin '. */
 export function numberAfter(text: string, start: string): number {
   const at = text.startsWith(start) ? 0 : text.indexOf(`\n${start}`) + 1;
   return text.startsWith(start, at) ? Number.parseFloat(text.slice(at + start.length)) : Number.NaN;

@@ -54,7 +54,7 @@ export class H235Signer {
     return [{ nestedcryptoToken: { cryptoHashedToken: { tokenOID: WHOLE_MESSAGE, hashedVals, token: UNSEALED } } }];
   }
 
-  /** Writes the hash into an encoded message. A message without `tokens()` is left unchanged. */
+  /** Writes the hash into an encoded message. A message without the tokens of `nextTokens()` is left unchanged. */
   seal(message: Uint8Array): void {
     const offset = offsetOf(message, HASH_PLACEHOLDER);
     if (offset >= 0) message.set(this.#hash(message, offset), offset);

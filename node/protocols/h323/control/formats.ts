@@ -13,11 +13,11 @@ export type H245Codec = LogicalChannel['codec'];
 export interface H245Format {
   readonly kind: ChannelKind;
   readonly codec: H245Codec;
-  /** For audio, milliseconds per packet. For H.264, the H.241 level number. For H.263, an index into `PICTURES`. */
+  /** For audio, milliseconds per packet. For H.264, the H.241 level number. For H.263, an index into `PICTURE_FORMATS`. */
   readonly size: number;
   /** Video only. */
   readonly bitsPerSecond?: number;
-  /** H.263 only: the minimum picture interval for each supported entry of `PICTURES`, in units of 1/29.97 s. */
+  /** H.263 only: the minimum picture interval for each supported entry of `PICTURE_FORMATS`, in units of 1/29.97 s. */
   readonly intervals?: readonly (number | undefined)[];
 }
 

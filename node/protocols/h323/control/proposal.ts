@@ -57,7 +57,7 @@ export function writeProposal(proposal: ChannelProposal): OpenLogicalChannel {
   };
 }
 
-/** Returns null unless the PDU describes one RTP direction with a codec in `ours`. */
+/** Returns null unless the PDU describes one RTP direction with a codec in `localFormats`. */
 export function readProposal(pdu: OpenLogicalChannel, ours: readonly H245Format[]): ChannelProposal | null {
   const { forwardLogicalChannelParameters: forward, reverseLogicalChannelParameters: reverse } = pdu;
   if (reverse && forward.dataType.nullData === undefined) return null;

@@ -32,7 +32,7 @@ export interface AdmissionOwner {
   readonly terminal: RasTerminal;
   readonly link: RasChannel;
   readonly admissions: Set<CallAdmission>;
-  /** Starts or refuses the admission, immediately or after the pending registration completes. */
+  /** Starts or rejects the admission, immediately or after the pending registration completes. */
   submit(admission: CallAdmission): void;
   /** Reports that the gatekeeper no longer has this binding. */
   onBindingLost(binding: RasBinding): void;

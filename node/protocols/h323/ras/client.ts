@@ -267,7 +267,7 @@ export class RasClient implements Ras, AdmissionOwner, RasChannelListener {
     for (const admission of this.admissions) if (admission.isWaiting) this.submit(admission, failure);
   }
 
-  /** Returns the admitted calls that match `name`, or all of them if it is omitted. */
+  /** Returns the admitted calls that match `callId`, or all of them if it is omitted. */
   #calls(name?: RasCallId): CallAdmission[] {
     return [...this.admissions].filter((call) => call.isAdmitted && (name === undefined || call.matches(name)));
   }

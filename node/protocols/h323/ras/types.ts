@@ -20,8 +20,8 @@ export interface Ras extends H323Registration {
   /** Requests admission. It waits for a pending registration, and is refused if there is no registration. */
   admit(init: AdmissionInit, listener: AdmissionListener): Admission;
   /**
-   * Signs Q.931 messages: `tokens()` go into cryptoTokens, and `seal` then signs the message without its TPKT header.
-   * Null without a password.
+   * Signs Q.931 messages: `nextTokens()` go into cryptoTokens, and `sign` then signs the message without its TPKT
+   * header. Null without a password.
    */
   readonly signer: H235Signer | null;
   /** Silently discards all admissions and registers again. */
@@ -55,7 +55,7 @@ export interface Grant {
   readonly tokens?: Uint8Array;
 }
 
-/** The first event is `onAdmitted` or `onRefused`. No event follows `onRefused`, `onDropped` or `disengage`. */
+/** The first event is `onAdmitted` or `onRejected`. No event follows `onRejected`, `onDropped` or `disengage`. */
 export interface AdmissionListener {
   onAdmitted(grant: Grant): void;
   onRefused(failure: H323Failure): void;

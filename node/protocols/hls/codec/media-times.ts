@@ -13,8 +13,8 @@ const TICKS_PER_S = 90_000;
 const WRAP_TICKS = 2 ** 33;
 
 /**
- * Returns the time range, or an error message if the bytes are in neither format. `scales` comes from parseTimescales()
- * on the initialization section.
+ * Returns the time range, or an error message if the bytes are in neither format. `timescales` comes from
+ * parseTimescales() on the initialization section.
  */
 export function mediaTimes(bytes: Uint8Array, scales: ReadonlyMap<number, number>): MediaTimes | string {
   if (bytes.length === 0) return 'nothing';

@@ -76,7 +76,7 @@ function proxyOf(written: string): ForwardProxy {
   };
 }
 
-/** Reports TLS files that are missing or invalid. `at` is the key prefix of the options, for messages. */
+/** Reports TLS files that are missing or invalid. `keyPrefix` locates the options in messages. */
 export function connectionSettingsProblems({ tls }: LinkOptions, facts: ScenarioFileAccess, at = ''): Problem[] {
   if (tls === undefined) return [];
   const files = (['ca', 'cert', 'key', 'pfx'] as const).flatMap((name) => {

@@ -18,7 +18,7 @@ export interface HttpConnectionsOptions {
 }
 
 export interface HttpConnections {
-  /** Returns an endpoint's dispatcher for an origin. `own` holds that endpoint's connections. */
+  /** Returns an endpoint's dispatcher for an origin. `endpoint` holds that endpoint's connections. */
   readonly dispatcherOf: (own: EndpointConnections, origin: string) => RequestDispatcher;
   /** Closes an endpoint's connection to an origin immediately. A shared pool is not affected. */
   readonly discard: (own: EndpointConnections, origin: string) => void;

@@ -17,7 +17,7 @@ export class Http1Pool implements RequestDispatcher {
   readonly #connectionsMax: number;
   readonly #all: Http1Client[] = [];
   readonly #free: Http1Client[] = [];
-  /** FIFO queue. The entries before `#first` have been served. */
+  /** FIFO queue. The entries before `#queueHead` have been served. */
   #waiting: QueuedRequest[] = [];
   #first = 0;
 

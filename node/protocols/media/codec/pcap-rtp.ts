@@ -49,7 +49,7 @@ interface RtpPacket extends CapturedDatagram {
 
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
-/** Returns the largest stream in a capture file that matches `choice`. Never throws. */
+/** Returns the largest stream in a capture file that matches `filter`. Never throws. */
 export function readRtpStream(bytes: Uint8Array, choice: RtpStreamFilter = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;

@@ -14,7 +14,7 @@ export const RTP_PADDING = -3;
 /** Returns whether a packet on a multiplexed port is RTCP. Payload types 64 to 95 must not be used there (RFC 5761, section 4). */
 export const isRtcp = (secondByte: number): boolean => secondByte >= 192 && secondByte <= 223;
 
-/** Returns the start of the payload of the packet in bytes[start, end), or RTP_TRUNCATED or RTP_VERSION. */
+/** Returns the start of the payload of the packet in bytes[start, end), or RTP_TRUNCATED or RTP_BAD_VERSION. */
 export function rtpPayloadStart(bytes: Uint8Array, start: number, end: number): number {
   const first = bytes[start] as number;
   if (end - start < RTP_HEADER_BYTES) return RTP_TRUNCATED;
@@ -27,7 +27,7 @@ export function rtpPayloadStart(bytes: Uint8Array, start: number, end: number): 
   return at > end ? RTP_TRUNCATED : at;
 }
 
-/** Returns the end of the payload that begins at `payloadStart`, or RTP_PADDING if the padding count is 0 or too large (5.1). */
+/** Returns the end of the payload that begins at `payloadStart`, or RTP_BAD_PADDING if the padding count is 0 or too large (5.1). */
 export function rtpPayloadEnd(bytes: Uint8Array, start: number, payloadStart: number, end: number): number {
   if (((bytes[start] as number) & PADDING_BIT) === 0) return end;
   const padding = end > payloadStart ? (bytes[end - 1] as number) : 0;

@@ -143,7 +143,7 @@ function resample(source: Int16Array, rateHz: number): Int16Array {
   return result;
 }
 
-/** Returns the weights of the source samples within `reach` of a point that lies `offset` samples after the middle one. */
+/** Returns the weights of the source samples within `halfWidth` of a point that lies `offset` samples after the middle one. */
 function lowPass(reach: number, offset: number, rateHz: number): Float64Array {
   const bandwidth = (2 * CUTOFF_HZ) / rateHz;
   return Float64Array.from({ length: 2 * reach + 1 }, (_, tap) => {

@@ -283,7 +283,7 @@ export class EngineStream implements MediaStream {
     if (this.#dtmfReceiver?.packet(payload, timestamp) === false) this.counts.reject('event');
   }
 
-  /** `isProven` means that the sender's SSRC is that of this stream's incoming RTP. */
+  /** `isKnownSender` means that the sender's SSRC is that of this stream's incoming RTP. */
   receiveRtcp(packet: RtcpPacket, from: number, isProven: boolean, atMs: number): void {
     if (!isProven && from !== this.#remoteRtcp.index && from !== this.remote.index) return this.counts.reject('rtcp-stranger');
     if (packet.type === 'bye') this.#peerReports.reset();

@@ -137,7 +137,7 @@ export function parseSdpInteger(value: unknown, max: number): number | null {
 /**
  * Parses a session description and never throws. Unknown lines and formats are skipped, and m-lines of any kind are
  * kept. It fails if v=0 is not first, o= or m= is missing, an m-line is unreadable, a port exceeds 65,535, or a line
- * that is not rejected has no unicast address.
+ * that is not rejected has no address or one with a TTL or count.
  */
 export function parseSdp(text: string): SdpParseResult {
   try {

@@ -70,7 +70,7 @@ export function writeSockaddr(arena: Arena, at: number, addresses: AddressTable,
   return SOCKADDR_IN6_BYTES;
 }
 
-/** Reads the sockaddr at a byte offset and returns its index through `look` (the table's `find` or `add`), or -1 if it is unknown. */
+/** Reads the sockaddr at a byte offset and returns its index through `lookup` (the table's `find` or `add`), or -1 if it is unknown. */
 export function readSockaddr(arena: Arena, at: number, lookup: AddressTable['find']): number {
   const { words, view } = arena;
   // Family and port share one word: the family is little-endian, the port big-endian.

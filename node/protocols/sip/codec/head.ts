@@ -151,8 +151,8 @@ function readHeaders(head: SipHead, text: string, from: number): void {
 }
 
 /**
- * Records the field `text[from, to)` at `spans[used]`. Returns false if it is invalid. `isWhole` means that its first
- * line has no bare CR or LF.
+ * Records the field `text[from, to)` at `spans[spanCount]`. Returns false if it is invalid. `isCleanLine` means that
+ * its first line has no bare CR or LF.
  */
 function readHeader(head: SipHead, text: string, from: number, to: number, used: number, isFolded: boolean, isWhole: boolean): boolean {
   const colon = text.indexOf(':', from);
@@ -181,7 +181,7 @@ function readHeader(head: SipHead, text: string, from: number, to: number, used:
   return true;
 }
 
-/** Records mandatory fields and detects duplicates of single-valued ones. The earlier fields are in `spans[0, used)`. */
+/** Records mandatory fields and detects duplicates of single-valued ones. The earlier fields are in `spans[0, spanCount)`. */
 function noteField(head: SipHead, name: string, text: string, from: number, to: number, used: number, isFolded: boolean): void {
   switch (name) {
     case 'via':

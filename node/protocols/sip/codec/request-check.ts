@@ -1,6 +1,6 @@
 // Stateless checks for well-formed requests that a server must still reject (RFC 3261, 8.2.1 to 8.2.3, and 16.3),
-// shared by the user agent and the embedded target. Loops, unknown users, dialogs and authentication are checked in
-// other layers. Syntax is checked first, and then the first problem in the order of 8.2 determines the response.
+// shared by the user agent and the test target. Loops, unknown users, dialogs and authentication are checked in other
+// layers. Syntax is checked first, and then the first problem in the order of 8.2 determines the response.
 
 import { parseAddress } from './address.ts';
 import { contactsOf, headerValues, numberHeader, parseMediaType } from './headers.ts';

@@ -1,7 +1,7 @@
 // Common parts of the four transaction state machines of RFC 3261, 17 (updated by RFC 6026). A machine is a small
 // record that is updated in place and returns its effects as bit flags, so a message costs no allocation. It does no
-// I/O. Its driver (client-transactions.ts, server-transactions.ts) performs the effects in the order send, ack, pass,
-// failed, gone, and steps it with 'timer' at `wakeAtMs`.
+// I/O. Its driver (client-transactions.ts, server-transactions.ts) performs the effects, and steps it with 'timer' at
+// `wakeAtMs`.
 
 import type { SipTimers } from '../types.ts';
 

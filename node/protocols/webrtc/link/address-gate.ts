@@ -42,7 +42,7 @@ export interface AdmittedServer extends IceServer, IceServerAddress {
 
 export const linkTargetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
 
-/** Converts a system error that occurred while contacting `where`. */
+/** Converts a system error that occurred while contacting `address`. */
 export function linkFailureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
   const error = thrown as NodeJS.ErrnoException;
   const { side, cause } = networkCause(error);

@@ -15,7 +15,7 @@ export interface LinkSecurityInit extends Pick<LinkInit, 'listener' | 'timeoutMs
 /** The view of the link that the security layer gets. */
 export interface DatagramCarrier {
   send(datagram: Uint8Array): void;
-  /** `what` completes a sentence whose subject is the peer. */
+  /** `description` completes a sentence whose subject is the peer. */
   ended(cause: string, what: string): void;
 }
 

@@ -99,7 +99,7 @@ export interface FrameParserOptions {
 export const isFrameViolation = (state: FrameParserState | FrameViolation | null): state is FrameViolation =>
   state !== null && !(state instanceof FrameParserState);
 
-/** Parses a chunk. `before` is the result of the previous call. After a violation, the connection cannot be used. */
+/** Parses a chunk. `previous` is the result of the previous call. After a violation, the connection cannot be used. */
 export function readFrames(
   chunk: Buffer,
   before: FrameParserState | null,

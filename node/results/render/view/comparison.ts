@@ -105,7 +105,7 @@ function metricStatistics({ metric, kind, unit, values }: MetricSummary, isTaint
   }
 }
 
-/** Shows a count, but compares it relative to `whole`, because a run that was stopped early has less of everything. */
+/** Shows a count, but compares it relative to `total`, because a run that was stopped early has less of everything. */
 const failures = (name: string, count: number, whole: number): Statistic => ({
   ...statistic(name, count, formatCount, 'less'),
   value: Number((count / Math.max(1, whole)).toPrecision(3)),

@@ -31,7 +31,7 @@ const facts: SummaryFacts = {
 
 type Later = Partial<Record<'homeMs' | 'payMs' | 'firstMs' | 'bitrate' | 'offMs', number>>;
 
-/** `later` overrides values in the second half of the run. */
+/** `secondHalf` overrides values in the second half of the run. */
 const recordsOf = (node: string, later: Later = {}): Uint8Array[] =>
   Array.from({ length: SECONDS }, (_, second) => {
     const { homeMs = 40, payMs = 40, firstMs = 2, bitrate = 1, offMs = 0 }: Later = second < SECONDS / 2 ? {} : later;

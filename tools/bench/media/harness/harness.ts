@@ -183,7 +183,7 @@ export async function withBenchHarness<T>(work: (lab: BenchHarness) => Promise<T
   }
 }
 
-/** Returns the next message from a forked process that `choose` accepts. Rejects if the process exits first, or after `limitMs`. */
+/** Returns the next message from a forked process that `select` accepts. Rejects if the process exits first, or after `limitMs`. */
 export async function nextMessage<T>(from: BenchProcess, choose: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
   const ending = new AbortController();
   const late = setTimeout(() => ending.abort(), limitMs);

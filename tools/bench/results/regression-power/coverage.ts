@@ -19,8 +19,8 @@ function meanOf(values: readonly number[]): BlockEstimate {
 }
 
 /**
- * Returns the coverage as a fraction of `pairs`. `seconds` must be a multiple of BLOCKS, and `correlation` is the
- * lag-one autocorrelation.
+ * Returns the coverage as a fraction of `pairs`. `seconds` must be a multiple of PROFILE_BLOCKS, and `correlation` is
+ * the lag-one autocorrelation.
  */
 export function coverageOf(pairs: number, seconds: number, correlation: number): number {
   const rng = createRng(1);

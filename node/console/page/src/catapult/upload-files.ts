@@ -24,7 +24,7 @@ function base64Of(file: Blob): Promise<string> {
   });
 }
 
-/** `more.name` is omitted for pasted text. */
+/** `fields.name` is omitted for pasted text. */
 export async function importFile(file: Blob, more: Omit<FileRequest, 'base64'>): Promise<AddedFilesView> {
   const most = `${FILE_BYTES_MAX / 1024 ** 2} MB`;
   if (file.size > FILE_BYTES_MAX)

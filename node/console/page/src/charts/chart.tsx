@@ -125,7 +125,7 @@ export function Chart(init: ChartSpec) {
   current.current = init;
   const shape = `${init.lines.map(({ label, tone: name }) => label + name).join('|')}|${init.limit}`;
 
-  // Recreate the plot only when its set of lines changes. The data is read through `current`.
+  // Recreate the plot only when its set of lines changes. The data is read through `latestSpec`.
   useEffect(() => {
     const at = container.current;
     if (at === null) return;

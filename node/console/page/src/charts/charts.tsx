@@ -113,7 +113,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
   const chosen = [metric, ...preferredMetrics(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
   const limit = limitOf(thresholds, chosen, group);
   const shape = `${group}|${chosen}|${limit}|${choices()}`;
-  // `shape` covers everything that determines the set of charts.
+  // `chartsKey` covers everything that determines the set of charts.
   const lists = useMemo(
     () => ({
       throughput: throughputCharts(history, group),

@@ -87,7 +87,7 @@ function paintAxes(
     context.fillText(formatClock(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
 }
 
-/** `group` is a group name or `ALL`. */
+/** `group` is a group name or `ALL_GROUPS_KEY`. */
 export function HeatChart({ metric, group, title }: { metric: string; group: string; title: string }) {
   const container = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);

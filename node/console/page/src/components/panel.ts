@@ -3,7 +3,7 @@
 
 import { useEffect, useRef } from 'preact/hooks';
 
-/** `id` is the panel's element ID. A change of `of`, the panel's subject, counts as opening a new panel. */
+/** `id` is the panel's element ID. A change of `subject` counts as opening a new panel. */
 export function usePanel(id: string, of: string, onClose: () => void): void {
   const close = useRef(onClose);
   close.current = onClose;

@@ -131,7 +131,10 @@ export class PerReader {
     return this.flag() ? this.unsigned(this.length()) : this.bits(6);
   }
 
-  /** An unconstrained length (11.9.3.5). A value of FRAGMENT or more is a fragment's length, and another length follows the fragment. */
+  /**
+   * An unconstrained length (11.9.3.5). A value of FRAGMENT_SIZE or more is a fragment's length, and another length
+   * follows the fragment.
+   */
   length(): number {
     this.align();
     const first = this.bits(8);

@@ -134,5 +134,5 @@ export function each<T extends AsnType, const Name extends string>(type: T, ...n
 /** An open type (TYPE-IDENTIFIER.&Type). An OCTET STRING that contains an encoding has the same wire format. */
 export const open = <Value>(inner: AsnType<Value>): AsnType<Value> => ({ shape: { kind: 'open', inner } });
 
-/** For a type that contains itself or is defined later: `recursive((): Type<Tree> => Tree)`. */
+/** For a type that contains itself or is defined later: `recursive((): AsnType<Tree> => Tree)`. */
 export const recursive = <Value>(resolve: () => AsnType<Value>): AsnType<Value> => ({ shape: { kind: 'recursive', resolve } });

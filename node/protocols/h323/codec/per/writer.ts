@@ -116,7 +116,7 @@ export class PerWriter {
     return { bytes, bitCount: this.atBit - (fromBit & ~7) };
   }
 
-  /** Writes a result of `since` at the same bit offset within a byte. */
+  /** Writes a result of `bitsSince` at the same bit offset within a byte. */
   repeat({ bytes, bitCount }: BitString): void {
     const at = this.atBit >> 3;
     const before = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);

@@ -84,7 +84,7 @@ export class Http2Client {
   /** The last parsed response headers. The decoder returns the same list for the same bytes. */
   #lastResponse: Http2ResponseHead = parseResponseHead([]);
 
-  /** `write` sends bytes in order. `isStuck` returns whether they are queuing because the server is not reading. */
+  /** `write` sends bytes in order. `isWriteBlocked` returns whether they are queuing because the server is not reading. */
   constructor(write: (bytes: Buffer) => void, isStuck: () => boolean) {
     this.#write = write;
     this.#isStuck = isStuck;
