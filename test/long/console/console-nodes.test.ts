@@ -90,6 +90,8 @@ it('shows the same state on every node, and controls the run only with the key',
   const atSeed = seedVisitor.ask;
   const atNode = nodeVisitor.ask;
   await kit.untilStatus(data('seed'), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
+  // The planned load is reported for the time of the latest measurements, so it can lag behind the active endpoints.
+  await kit.untilStatus(data('seed'), 'the ramp is reported as over', ({ board }) => board.groups[0]?.planned === 12, true);
   const one = await atSeed<LiveState>('status');
   const other = await atNode<LiveState>('status');
   const picture = ({ runId, coordinator, nodes, shards }: LiveState): object => ({
